@@ -54,6 +54,8 @@ def plan() -> dict[str, Part]:
                           "container": "tests/system/deploy/container.sh"}, is_gate=True),
         "lint": Part({"each-file": "scripts/lint --each-file"}, is_gate=True),
         "soak": Part({"node": "scripts/soak 10"}, is_gate=True),
+        "healing": Part({"simulation": "KVHOST_SIMULATION_MINUTES=10 scripts/test --ci "
+                                       "-R ^healing_simulation:"}, is_gate=True),
         "tsan": Part(shares(2, "scripts/test --tsan --in-process"), is_gate=True),
         "long-runs": Part({strategy: f"scripts/soak --clusters 10 {strategy}"
                            for strategy in STRATEGIES} | {"soak": "scripts/soak 30"}),

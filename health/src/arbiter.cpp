@@ -25,6 +25,10 @@ const support::ViewPeer* peer_named(const support::ClusterView& view, const std:
   return peer == view.peers.end() ? nullptr : &*peer;
 }
 
+bool is_one_of_two_voters(const support::ClusterView& view) {
+  return voters_beside(view) == 1 && view.write_quorum != 1;
+}
+
 std::string space_obstacle(uint64_t bytes, uint64_t free_bytes) {
   if (free_bytes >= bytes) return {};
   return "a second copy of its data needs " + rounded_size_text(bytes) + ", but only " +
@@ -200,6 +204,16 @@ std::optional<uint64_t> Arbiter::refusal_to_adopt() const {
     if (std::ranges::any_of(cluster_.peers, refuses) && quorum_without(id)) return suspect.process;
   }
   return std::nullopt;
+}
+
+// Each of two voters has every acknowledged write, and neither can be replaced.
+bool Arbiter::may_refill_log() const {
+  const support::ClusterView& view = cluster_.view;
+  if (!is_one_of_two_voters(view)) return false;
+  const PeerHealth* const other =
+      report_of(std::ranges::find_if(view.peers, &support::ViewPeer::is_voter)->id);
+  if (other == nullptr || !is_replica(*other) || node_.role() == KVH_ROLE_LEARNER) return false;
+  return static_cast<bool>(decide(Decision::kRefillLog));
 }
 
 // ---- withdrawals

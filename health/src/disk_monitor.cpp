@@ -12,6 +12,8 @@ namespace {
 constexpr std::chrono::seconds kLongestLogWait{10};
 // After a pause of the whole process, one look may come before the sync that has long finished.
 constexpr int kLooksForHang = 2;
+// For this long, the other of two voters may still seem to serve alone, and to refuse this member.
+constexpr int64_t kRefillMs = 15'000;
 
 bool serves(const support::ClusterView& view) {
   return view.membership == "member" && view.obstacle.empty() && !view.lacks_quorum &&
@@ -115,6 +117,7 @@ void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
   checks_->look(cluster, is_due, is_view_current);
   const bool withdraws = checks_->must_withdraw() && !is_withdrawn_ && pulse_ != nullptr;
   publish({own, peers, view}, withdraws ? look_at_withdrawal(strategy, arbiter) : "");
+  if (is_log_short_) look_at_short_log(view, arbiter);
 }
 
 void DiskMonitor::look_as_leader(const support::ClusterView& view, const PeerReports& peers) {
@@ -144,6 +147,22 @@ std::string DiskMonitor::look_at_withdrawal(Ordering& strategy, const Arbiter& a
   handover_.attempt(strategy, arbiter.independent_successors(), "a majority has other data",
                     with_.node.steady_ms(), with_.log);
   return "it hands over the leadership first";
+}
+
+void DiskMonitor::look_at_short_log(const support::ClusterView& view, const Arbiter& arbiter) {
+  if (with_.node.applied().index >= board_.notes().log_index) is_log_short_ = false;
+  // The members in the short log may be those of an earlier time.
+  const auto is_listed = [&](const auto& peer) { return lists(view, peer.first); };
+  if (has_resumed_ || rejoiner_.asks() || !std::ranges::all_of(board_.memory().peers, is_listed) ||
+      !arbiter.may_refill_log()) {
+    return;
+  }
+  has_resumed_ = true;
+  refills_until_ms_ = with_.node.steady_ms() + kRefillMs;
+  board_.change_notes([](HealingNotes& notes) { notes.has_stopped = false; });
+  update_withdrawn();
+  with_.log.log(engine::LogLevel::kWarning,
+                "this member takes part again, because the other voter has all that its log lacks");
 }
 
 void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster,
@@ -225,7 +244,10 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
   if (is_corrupt || rebuilder_.is_offered_copy())
     free = free_bytes_for_copy(with_.files, settings_.data_dir).value_or(UINT64_MAX);
   rebuilder_.set_free_bytes(free);
-  rejoiner_.look(*with_.strategy, peers, pulse_ == nullptr ? 0 : pulse_->stored_ticket());
+  const bool may_refill =
+      with_.node.steady_ms() < refills_until_ms_ && is_one_of_two_voters(with_.strategy->view());
+  rejoiner_.look(*with_.strategy, peers, pulse_ == nullptr ? 0 : pulse_->stored_ticket(),
+                 !may_refill);
 }
 
 support::DiskHealth DiskMonitor::health() const {
@@ -270,7 +292,8 @@ uint64_t DiskMonitor::conditions() const {
   // A strategy that does not ask for a source begins a rebuild as soon as it sees the flag.
   const bool is_corrupt =
       !tables_.corrupt_table().empty() && (is_log_opened_ || rebuilder_.has_turn());
-  return (is_corrupt ? KVH_STATE_CORRUPT : 0) |
+  const bool is_rolled_back = is_log_short_ || board_.notes().has_stopped;
+  return (is_corrupt ? KVH_STATE_CORRUPT : 0) | (is_rolled_back ? KVH_STATE_ROLLED_BACK : 0) |
          (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
 }
 
@@ -286,8 +309,10 @@ void DiskMonitor::log_opened(uint64_t last_index) {
   const bool stops = has_level() && !board_.memory().peers.empty();
   board_.change_notes([&](HealingNotes& notes) {
     notes.has_stopped = notes.has_stopped || stops;
-    notes.log_index = last_index;
+    if (!stops) notes.log_index = last_index;
   });
+  is_log_short_ = stops;
+  if (stops) refills_until_ms_ = with_.node.steady_ms() + kRefillMs;
   update_withdrawn();
 }
 

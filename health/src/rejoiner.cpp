@@ -59,7 +59,8 @@ void Rejoiner::ask(const std::string& cause) {
   with_.log.log(engine::LogLevel::kError, "this member cannot use its data: " + cause);
 }
 
-void Rejoiner::look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket) {
+void Rejoiner::look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket,
+                    bool may_ask) {
   if (is_stopping_) return;
   const HealthReport own = with_.board.own();
   const uint64_t process = own.process;
@@ -67,11 +68,11 @@ void Rejoiner::look(const Ordering& ordering, const PeerReports& peers, uint64_t
   std::string awaited = kNoLeaderAnswers;
   for (const auto& [id, peer] : peers) {
     if (!peer.leads) continue;
-    if (std::ranges::count(peer.refused, process) != 0) {
+    if (may_ask && std::ranges::count(peer.refused, process) != 0) {
       ask("its disk was rolled back, so the leader " + id + " refuses it");
     }
     // Without a leader, a member that has stopped stays up, so that `doctor` can compare them all.
-    if (own.has_stopped) ask("its disk was rolled back");
+    if (may_ask && own.has_stopped) ask("its disk was rolled back");
     const auto found = std::ranges::find(peer.answers, process, &RejoinAnswer::process);
     if (found == peer.answers.end()) continue;
     answer = &*found;

@@ -147,7 +147,7 @@ class Receiver {
       require(*refused == peers.at("a").process, "no refusal costs the quorum");
     }
     const bool had_stopped = monitor_.node.has_stopped;
-    rejoiner_.look(ordering_, peers, 0);
+    rejoiner_.look(ordering_, peers, 0, /*may_ask=*/true);
     if (!had_stopped && rejoiner_.end().restarts) {
       require(resume_rejoin(files_, "/d").has_value(), "the restart accepts the marker");
     }

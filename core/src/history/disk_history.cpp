@@ -7,9 +7,9 @@
 
 #include "base/thread_name.hpp"
 #include "file/file_tree.hpp"
-#include "file/passing_error.hpp"
 #include "history/history_page.hpp"
 #include "kvhost/detail/library_thread.hpp"
+#include "kvhost/engine/corruption.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
@@ -203,11 +203,12 @@ Result<DiskHistory::Point> DiskHistory::scan(Result<HistoryReader>& reader, cons
     return last;
   };
   Result<Point> reached = read_on();
-  if (reached || is_passing(reached.error())) return reached;
+  if (reached) return reached;
   const Status& failure = reached.error();
   const MutexLock lock(mutex_);
   // Meanwhile the file may have been closed or trimmed.
   if (const auto now = directory_.chain().find(Moment::of_version(file.start + 1))) {
+    if (!is_corruption(failure) && !directory_.is_missing((*now)->file)) return reached;
     directory_.discard((*now)->file, failure.message());
   }
   publish_state();

@@ -159,6 +159,11 @@ void HistoryDirectory::replace_open_file(const HistoryFile& next) {
   chain_.begin(next, false);
 }
 
+bool HistoryDirectory::is_missing(const HistoryFile& file) {
+  const std::string path = file == open_file() ? open_path() : path_ + "/" + file.name();
+  return !files_.exists(path).value_or(true);
+}
+
 void HistoryDirectory::discard(const HistoryFile& file, std::string_view cause) {
   if (!cause.empty() && !file.is_empty()) report_gap(cause);
   if (file == open_file()) return replace_open_file(successor_of(file));

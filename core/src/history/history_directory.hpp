@@ -44,6 +44,7 @@ class HistoryDirectory {
   void sync();
   // Closes the open file, unless it is empty. If the log cannot be synced, the file stays open.
   Status close_file();
+  bool is_missing(const HistoryFile& file);
   // Deletes a file, which may be the open one. Unless the file has expired, give the cause.
   void discard(const HistoryFile& file, std::string_view cause = {});
 

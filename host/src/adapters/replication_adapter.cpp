@@ -368,7 +368,15 @@ void ReplicationAdapter::stopped() {
 
 uint64_t ReplicationAdapter::traits() const { return table_->traits(self_) | released_traits_; }
 
+Status ReplicationAdapter::check_trusted() const {
+  const ReplicaMonitor* const monitor = state_machine_->monitor();
+  if (monitor == nullptr || !monitor->is_withdrawn()) return {};
+  return {StatusCode::NO_QUORUM,
+          "this node's data cannot be trusted; use another node, and see `kvctl doctor`"};
+}
+
 Status ReplicationAdapter::admit(std::string_view batch) const {
+  KVHOST_TRY(check_trusted());
   const Members* const members = state_machine_->members();
   return members == nullptr ? Status() : members->admit(batch);
 }
@@ -405,12 +413,7 @@ void ReplicationAdapter::send(ProposalGroup& group) {
 }
 
 void ReplicationAdapter::read_barrier(const kvh_call& call, BarrierDone done) {
-  if (const ReplicaMonitor* const monitor = state_machine_->monitor();
-      monitor != nullptr && monitor->is_withdrawn()) {
-    return done(Status(StatusCode::NO_QUORUM,
-                       "this node's data cannot be trusted; use another node, and see `kvctl "
-                       "doctor`"));
-  }
+  if (const Status refusal = check_trusted(); !refusal) return done(refusal);
   void* const barrier = open_call(Barrier{calls_.get(), std::move(done), name_, *this,
                                           *state_machine_, std::nullopt, due_of(call)});
   kvh_error error = detail::make_error();

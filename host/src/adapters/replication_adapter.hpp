@@ -76,6 +76,8 @@ class ReplicationAdapter final : public Ordering {
   bool is_hung() const { return calls_->delay() == CallOwner::Delay::kHung; }
 
  private:
+  // Fails while the member has withdrawn or stopped.
+  Status check_trusted() const;
   void send(ProposalGroup& group);
   void check_is_alone(const support::ClusterView& view);
   support::ClusterView derived_view() const;

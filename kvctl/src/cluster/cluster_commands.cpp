@@ -122,6 +122,18 @@ bool await_join(Invocation& call, const std::string& id) {
   return false;
 }
 
+// The node may be cut off from a leader that this program can reach.
+Status check_no_other_leader(const std::vector<Member>& members, const std::string& node) {
+  for (const Member& member : members) {
+    if (!member.reached() || member.elects() || member.node() == node) continue;
+    if (member.role() != "leader" || member.view().lacks_quorum) continue;
+    return {StatusCode::CONFLICT, "cannot force the promotion, because " + member.node() +
+                                      " is the leader and has a quorum: promote without --force, "
+                                      "or stop that leader first"};
+  }
+  return {};
+}
+
 // Sends a command of the strategy's to where it can be carried out, and prints its answer.
 Status order_cluster(Invocation& call, const std::string& name, json::object arguments,
                      const std::string& preferred_node) {
@@ -131,6 +143,9 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   Member* const member = best_member(members, preferred_node);
   if (member == nullptr) return nobody_answers(members);
   if (member->strategy() == "none") return nobody_replicates();
+  if (name == "promote" && arguments.contains("force")) {
+    KVHOST_TRY(check_no_other_leader(members, preferred_node));
+  }
   client::CallOptions options;
   // A member may need long to catch up, but waiting does not bring a lost quorum back.
   const bool is_led = member->role() == "leader" && !member->view().lacks_quorum;

@@ -51,7 +51,7 @@ Status run_cluster_recover(Invocation& call) {
     return {done.code(),
             "the node's data is corrupt; to start a new cluster from what is left, run `kvctl "
             "repair --in-place " +
-                shell_path(data_dir) + "`: " + done.message()};
+                shell_path(data_dir) + "` and this command again: " + done.message()};
   }
   KVHOST_TRY(done);
   call.print(

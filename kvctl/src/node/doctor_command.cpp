@@ -32,7 +32,9 @@ void look_at_backups(const Member& member, Deadline deadline, std::vector<Findin
   if (!others.empty() && member.status.engine && member.status.engine->version == 0) {
     findings.push_back({"backups",
                         "this node is empty, but " + others + " holds backups of another database",
-                        "if the node has lost its data, stop it and restore one of them", true, true});
+                        "if the node has lost its data, stop it, and run `kvctl backup restore`, or for "
+                        "a cluster `kvctl cluster restore`",
+                        true, true});
   }
   const std::string problems = text_at(status, {"problems"});
   findings.push_back(

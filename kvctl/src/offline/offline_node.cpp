@@ -18,8 +18,9 @@ Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string&
         StatusCode::CORRUPTION,
         data_dir + "/STATE is missing, or names a directory that does not exist"};
   }
-  KVHOST_TRY_ASSIGN(node.log,
-                    host::ReplicaLog::find(data_dir, node.database, call.option("config")));
+  auto log = host::ReplicaLog::find(data_dir, node.database, call.option("config"));
+  if (!log) return with_format_advice(log.error());
+  node.log = std::move(*log);
   return node;
 }
 

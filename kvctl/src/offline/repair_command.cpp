@@ -152,17 +152,23 @@ Status salvage_log(const host::ReplicaLog& log, const std::string& directory,
   return host::make_seed(directory);
 }
 
-Result<engine::RepairOptions> options_for(const OfflineNode& node, std::string& note) {
+Result<engine::RepairOptions> options_for(const OfflineNode& node, const std::string& data_dir,
+                                          std::string& note) {
   engine::RepairOptions options;
   if (!node.log) return options;
   const host::ReplicaLog& log = *node.log;
   options.companions = log.paths();
+  // Without these, the peers would take a member that has lost nothing for a rolled-back one.
+  for (const char* const name : {"/PULSE", "/HEALING", "/LEVEL"}) {
+    KVHOST_TRY_ASSIGN(const bool exists, engine::posix_file_system().exists(data_dir + name));
+    if (exists) options.companions.push_back(data_dir + name);
+  }
   const auto read = log.check();
   if (read.status().code() == StatusCode::NOT_SUPPORTED) {
     note = "the " + log.strategy() + " log was not checked: " + read.error().message();
     return options;
   }
-  KVHOST_TRY(read.status());
+  KVHOST_TRY(with_format_advice(read.status()));
   options.drops_companions = !read->corruption;
   options.salvage_companions = [&log](const std::string& directory, engine::RepairReport& report) {
     return salvage_log(log, directory, report);
@@ -222,7 +228,7 @@ Status run_repair(Invocation& call) {
   // The log of a running node would look corrupt.
   if (node.log && node.lock == nullptr) KVHOST_TRY(files.lock(data_dir + "/LOCK").status());
   std::string note;
-  KVHOST_TRY_ASSIGN(const auto options, options_for(node, note));
+  KVHOST_TRY_ASSIGN(const auto options, options_for(node, data_dir, note));
   const auto start = last_start(data_dir);
   auto repaired = engine::repair_database(files, node.database, target, options);
   if (!repaired) return with_format_advice(repaired.error());

@@ -19,7 +19,7 @@ Status verify_replication_log(const host::ReplicaLog& log, engine::VerifyReport&
     report.notes.push_back(what + " was not checked: " + read.error().message());
     return {};
   }
-  KVHOST_TRY(read.status());
+  KVHOST_TRY(with_format_advice(read.status()));
   if (!read->corruption) report.damage.push_back({what, read->corruption.message()});
   report.log_records += read->last_index - read->stored_index;
   return {};

@@ -113,6 +113,9 @@ Status Verifier::verify_now() {
   if (!state_.is_marked()) {
     return {StatusCode::CONFLICT, "this node has not made a backup to " + target_.place() + " yet"};
   }
+  // The pass reports a target that cannot be listed.
+  const auto names = target_.names();
+  const bool was_empty = names && names->empty();
   KVHOST_TRY(run_slice(Scope::kEverything));
   while (!record().pending.empty()) {
     KVHOST_TRY(link_.wait(kBriefPause));
@@ -121,7 +124,9 @@ Status Verifier::verify_now() {
   const VerificationRecord known = record();
   if (!known.corrupt.empty()) return {StatusCode::CORRUPTION, known.corrupt.begin()->second};
   if (!known.unreadable.empty()) return {StatusCode::IO_ERROR, known.unreadable.begin()->second};
-  return {};
+  if (!was_empty) return {};
+  return {StatusCode::CORRUPTION,
+          "all backups in " + target_.place() + " are gone; run `kvctl service backup now`"};
 }
 
 Status Verifier::run_slice(Scope scope) {
@@ -139,11 +144,6 @@ Status Verifier::run_slice(Scope scope) {
 
 Status Verifier::advance(Scope scope) {
   KVHOST_TRY_ASSIGN(Items items, list_items());
-  // Pruning always leaves a backup.
-  if (items.empty() && scope != Scope::kNothing && state_.last_success_seconds() != 0) {
-    return {StatusCode::CORRUPTION,
-            "all of this node's backups are gone; run `kvctl service backup now`"};
-  }
   VerificationRecord next = record();
   const bool is_in_pass =
       scope == Scope::kEverything || !next.pending.empty() || !next.unreadable.empty();

@@ -22,6 +22,8 @@ std::vector<Finding> examine_disks(const NodeStatus& status);
 
 // What to do about the corrupt tables of this node.
 std::string rebuild_remedy(const NodeStatus& status);
+// How to start a new cluster from what is left on a corrupt member.
+std::string repair_advice(const std::string& member);
 
 // "a, b, c"
 std::string list_of(const std::vector<std::string>& ids);

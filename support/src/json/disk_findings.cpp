@@ -10,7 +10,7 @@ namespace {
 
 constexpr const char* kRecoverNewest =
     "if no quorum returns, run `kvctl doctor` with the endpoints of all members, which names the "
-    "one with the newest data; stop that member, and run `kvctl cluster recover` on it";
+    "one with the newest data, and how to run `kvctl cluster recover` on it";
 
 std::string replace_advice(const std::string& id) {
   return "run `kvctl cluster replace " + shell_word(id) +
@@ -158,14 +158,19 @@ std::string rebuild_remedy(const NodeStatus& status) {
   if (rebuild.lacks_space) return waits + "free some space on this disk";
   if (rebuild.replicas_differ) {
     return waits +
-           "decide whose data to keep, and replace the other members. To keep this node's, stop "
-           "all members, run `kvctl repair --in-place DATA_DIR` here, and start the others with "
-           "their data directories moved aside";
+           "decide whose data to keep, and replace the other members. To keep this node's, " +
+           repair_advice("this one");
   }
   return waits + (rebuild.lacks_source ? "start one" : "if this lasts, see the node's log") +
-         ". If all members with current data are corrupt, restore a backup, or stop all members, "
-         "run `kvctl repair --in-place DATA_DIR` on one, and start the others with their data "
-         "directories moved aside";
+         ". If all members with current data are corrupt, restore a backup, or " +
+         repair_advice("one");
+}
+
+// A repair that loses nothing keeps the log, and so makes no seed.
+std::string repair_advice(const std::string& member) {
+  return "stop all members, run `kvctl repair --in-place DATA_DIR` and then `kvctl cluster recover "
+         "DATA_DIR` on " +
+         member + ", and start the others with their data directories moved aside";
 }
 
 std::string list_of(const std::vector<std::string>& ids) {

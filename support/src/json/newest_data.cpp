@@ -6,6 +6,7 @@
 
 #include "kvhost/shell_text.hpp"
 #include "support/cluster_findings.hpp"
+#include "support/disk_findings.hpp"
 
 namespace kvhost::support {
 namespace {
@@ -68,9 +69,26 @@ std::string remedy_with(const Survivor& newest, const std::vector<Survivor>& sur
                 : "run `kvctl cluster promote " + shell_word(newest.id()) + "`";
   }
   return (first.empty() ? "" : first + ". If no quorum returns, ") +
-         "stop all members, run `kvctl " +
-         (newest.is_corrupt ? "repair --in-place" : "cluster recover") + " DATA_DIR` on " +
-         newest.id() + ", and start the others with their data directories moved aside";
+         (newest.is_corrupt
+              ? repair_advice(newest.id())
+              : "stop all members, run `kvctl cluster recover DATA_DIR` on " + newest.id() +
+                    ", and start the others with their data directories moved aside");
+}
+
+// Names what the ranking cannot weigh.
+std::string caveats(const Survivor& newest, const std::vector<Survivor>& survivors,
+                    const std::vector<NodeStatus>& nodes, bool has_terms) {
+  std::string text;
+  for (const NodeStatus& node : nodes) {
+    if (has_joined(node) || !node.disk || node.disk->replacement.empty()) continue;
+    text += "; " + node.node.id + " cannot open its data, which may hold later writes";
+  }
+  if (!newest.is_corrupt) return text;
+  text += "; it is corrupt, so its repair can lose old writes";
+  const Survivor& intact = *std::ranges::max_element(survivors, {}, [&](const Survivor& one) {
+    return std::pair(!one.is_corrupt, one.rank(has_terms));
+  });
+  return intact.is_corrupt ? text : text + ", and the newest intact member is " + intact.id();
 }
 
 }  // namespace
@@ -102,6 +120,7 @@ std::optional<Finding> newest_data(const std::vector<NodeStatus>& nodes) {
         ", but this is uncertain: a member does not report the term of its last entry, and a "
         "deposed leader can have the longest log without the last writes";
   }
+  found += caveats(newest, survivors, nodes, has_terms);
   return Finding{"newest data", found, remedy_with(newest, survivors, do_all_answer)};
 }
 

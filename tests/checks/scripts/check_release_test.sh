@@ -132,7 +132,7 @@ calls_are "$(printf '%s\n' {1..30} | sort | xargs)"
 
 # The gate consists of its own parts, and the packages of a release need it.
 fails scripts/check-release --gate --table
-for part in lint tests manual fuzz tsan soak network-faults programs packages; do prints "^$part +gate"; done
+for part in lint tests manual fuzz tsan soak healing network-faults programs packages; do prints "^$part +gate"; done
 does_not_print slices
 fails scripts/package --release
 prints 'has not passed the gate'

@@ -109,7 +109,6 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
        {{"sdk/include/kvhost/detail/released_errors.hpp",
          "released plugins and nodes send no details"},
         {"sdk/include/kvhost/detail/faults.hpp", "it only passes the text to the log"},
-        {"host/src/node/self_replacement.cpp", "it only quotes the cause in its own messages"},
         {"host/src/plugin/private_library.cpp",
          "it removes Boost.DLL's frame from dlerror()'s text for display, and decides nothing"},
         {"kvctl/src/offline/repair_command.cpp",

@@ -63,6 +63,15 @@ class LostQuorum:
             node.wipe()
         self.start(nodes)[1].put("after")
 
+    def test_members_that_a_repair_has_kept_whole_are_accepted(self):
+        nodes = self.filled_cluster()
+        for node in nodes:
+            node.stop()
+        for node in nodes[:2]:
+            self.assertIn("no data was lost", kvctl("repair", "--in-place", node.data).stdout)
+        self.assertEqual(self.start(nodes)[1].get_all(), KEYS)
+        self.assert_no_alarm(nodes)
+
     def test_doctor_warns_about_an_even_number_of_voters(self):
         code, found = doctor(*self.filled_cluster(4))
         self.assertEqual(code, 0)
@@ -90,7 +99,11 @@ class LeaderFollowerLostQuorum(LostQuorum, DiskFieldTest):
     def test_force_makes_no_second_leader(self):
         leader, follower, other = self.filled_cluster()
         refused = follower.kvctl("cluster", "promote", follower.id, "--force", check=False)
-        self.assertIn(f"hears the leader {leader.id}", refused.stderr)
+        self.assertIn(f"{leader.id} is the leader and has a quorum", refused.stderr)
+        refused = follower.request("POST", "/v1/admin/cluster-promote",
+                                   json.dumps({"node": follower.id, "force": True}))
+        self.assertIn(f"hears the leader {leader.id}", str(refused.body))
+        self.assertNotIn("lost", leader.kvctl("cluster", "promote", leader.id, "--force").stdout)
         follower.put("after")
         # A leader that has only just failed does not prevent it.
         other.kill()
@@ -115,6 +128,7 @@ class NewerFormats(DiskFieldTest):
                 failed = kvctl(*command, node.data, check=False)
                 self.assertNotEqual(failed.returncode, 0)
                 self.assertIn("format-unsupported", failed.stderr)
+                self.assertIn("move it aside", failed.stderr)
             self.assertFalse(node.data.with_suffix(".damaged").exists())
             overwrite(path, 8, struct.pack("<I", 1))
             self.assertEqual(node.start().wait_ready().get_all(), KEYS)

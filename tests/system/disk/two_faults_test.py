@@ -29,12 +29,14 @@ def recorded_index(node):
     return max(indexes)
 
 
-def break_cold_block(node):
-    """Corrupts a block that no write needs, and lets the node find it."""
+def break_cold_block(node, free_mib=None):
+    """Corrupts a block that no write needs, optionally fills the disk, and scrubs."""
     node.kvctl("flush")
     if node.build == BUILD:  # An earlier release has no command to settle it.
         node.settle()
     flip_bytes(max(node.tables(), key=lambda table: table.stat().st_size), 100)
+    if free_mib:
+        grow(node.data / "filler", free_bytes(node) - free_mib * MIB)
     node.kvctl("scrub", check=False)
     wait_until(lambda: disk(node)["corrupt_table"] or disk(node)["rebuilds"], "it is found")
 
@@ -83,6 +85,19 @@ class RaftRollbacks(Stories, DiskFieldTest):
         self.await_replacement(b, nodes)
         self.assert_all_have(nodes, LATE)
 
+    def test_a_sole_voter_that_has_stopped_takes_no_writes(self):
+        voter, = self.cluster(1)
+        learner = self.joiner([voter]).start()
+        wait_until(learner.status, "it runs")
+        voter.kvctl("cluster", "add", learner.id, "--address", learner.peer_address, "--learner")
+        voter.settle()
+        old = self.snapshot(voter, "old")
+        self.await_witness(learner.wait_ready(), voter, old)
+        voter.kill()
+        self.restore(voter, old)
+        voter.start().wait_for_log("has stopped voting")
+        self.assertEqual(try_write(voter), 503)
+
     def test_recover_accepts_a_member_that_has_stopped(self):
         a, b, c = nodes = self.filled_cluster()
         c.kill()
@@ -103,20 +118,32 @@ class LogAlone:
     def test_a_log_that_was_rolled_back_beside_a_lagging_peer(self):
         a, b, c = nodes = self.filled_cluster()
         c.kill()
-        old = self.snapshot(b, "old")
-        for key in LATE:
-            a.put(key)
-        last = a.status()["replication"]["applied_index"]
-        wait_until(lambda: recorded_index(b) >= last, "the index is recorded")
-        b.kill()
-        a.kill()
-        shutil.rmtree(self.log_folder(b.data))
-        shutil.copytree(self.log_folder(old), self.log_folder(b.data))
+        self.roll_back_log(b, [a, b])
         self.assert_no_quorum([b.start(), c.start()])
         self.assertIn("rolled back", doctor(b)[1]["rollback"])
         a.start()
         self.await_replacement(b, nodes)
         self.assert_all_have(nodes, LATE)
+
+    def roll_back_log(self, node, nodes):
+        """Leaves all members stopped."""
+        old = self.snapshot(node, "old")
+        for key in LATE:
+            nodes[0].put(key)
+        last = nodes[0].status()["replication"]["applied_index"]
+        wait_until(lambda: recorded_index(node) >= last, "the index is recorded")
+        for one in nodes:
+            one.kill()
+        shutil.rmtree(self.log_folder(node.data))
+        shutil.copytree(self.log_folder(old), self.log_folder(node.data))
+
+    def test_the_other_of_two_voters_refills_the_log(self):
+        a, b = nodes = self.filled_cluster(2)
+        self.roll_back_log(b, nodes)
+        b.start().wait_for_log("its disk was rolled back")
+        b.stop()
+        self.assert_all_have(self.start(nodes), LATE)
+        self.assertEqual(try_write(a), 200)
 
 
 class RaftLogAlone(LogAlone, Stories, DiskFieldTest):
@@ -167,7 +194,7 @@ class RaftDifferences(Stories, DiskFieldTest):
 class Rebuilds:
     def test_a_member_without_space_waits_and_keeps_its_vote(self):
         leader, victim, other = nodes = self.members(3, {"engine.memtable_size": "8MiB"})
-        self.mount([victim], 700)
+        self.mount([victim], 600)
         self.make_leader(leader, self.start(nodes))
         # It is more than the node's reserve.
         for number in range(200):
@@ -175,8 +202,7 @@ class Rebuilds:
         for node in nodes:
             node.kvctl("flush")
             node.settle()
-        grow(victim.data / "filler", free_bytes(victim) - 12 * MIB)
-        break_cold_block(victim)
+        break_cold_block(victim, free_mib=12)
         wait_until(lambda: "free some space" in doctor(victim)[1].get("corruption", ""),
                    "doctor names the cause")
         other.stop()

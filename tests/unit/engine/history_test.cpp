@@ -320,6 +320,22 @@ TEST_CASE("history: a corrupt, truncated or missing file raises the floor and lo
   CHECK(story.scan() == "a=3 b=3");
 }
 
+TEST_CASE("history: a closed file of a newer format fails the read, and stays") {
+  Story story(with_history());
+  for (const char* value : {"1", "2", "3"}) {
+    story.put("a", value);
+    story.put("b", value);
+    closed_files(story);
+  }
+  const std::string path = "db/history/" + closed_files(story)[1].name();
+  story.disk.flip_bits(path, 8, 3);
+  CHECK(story.engine().snapshot_at(Moment::of_version(3)).status().code() ==
+        StatusCode::FORMAT_UNSUPPORTED);
+  story.disk.flip_bits(path, 8, 3);
+  CHECK(state_at(story, 3) == "a=2 b=1");
+  CHECK(story.engine().history_statistics().gaps == 0);
+}
+
 TEST_CASE("history: an open file of a newer format stops the start, and stays") {
   Story story(with_history());
   story.put("a", "1");

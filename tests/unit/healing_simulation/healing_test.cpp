@@ -18,12 +18,15 @@ uint64_t setting(const char* name, uint64_t otherwise) {
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
-// Runs seeds until either limit is reached. A failing one does not end the run.
-Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
+// A failing seed does not end the run.
+Tally run_seeds() {
   const uint64_t only = setting("KVHOST_SIMULATION_SEED", 0);
-  first = only != 0 ? only : setting("KVHOST_SIMULATION_FIRST", first);
-  count = only != 0 ? 1 : setting("KVHOST_SIMULATION_SEEDS", count);
-  const auto end = std::chrono::steady_clock::now() + limit;
+  const uint64_t minutes = setting("KVHOST_SIMULATION_MINUTES", 0);
+  const uint64_t first = only != 0 ? only : setting("KVHOST_SIMULATION_FIRST", 1);
+  const uint64_t count =
+      only != 0 ? 1 : setting("KVHOST_SIMULATION_SEEDS", minutes != 0 ? UINT32_MAX : 2000);
+  const auto end = minutes != 0 ? std::chrono::steady_clock::now() + std::chrono::minutes(minutes)
+                                : std::chrono::steady_clock::time_point::max();
   Tally tally;
   for (uint64_t seed = first; seed < first + count && std::chrono::steady_clock::now() < end;
        ++seed) {
@@ -42,17 +45,12 @@ Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
 }  // namespace
 
 TEST_CASE("healing keeps its rules in random stories, which reach every decision") {
-  const Tally tally = run_seeds(1, 2000, std::chrono::hours(24));
+  const Tally tally = run_seeds();
   using Decisions = boost::describe::describe_enumerators<host::Decision>;
   boost::mp11::mp_for_each<Decisions>([&](auto decision) {
     INFO(decision.name);
     CHECK(tally.contains(decision.name));
   });
-}
-
-TEST_CASE("healing keeps its rules for ten minutes of stories") {
-  const Tally tally = run_seeds(1'000, UINT32_MAX, std::chrono::minutes(10));
-  CHECK(tally.contains("healed by itself"));
 }
 
 }  // namespace kvhost::simulation

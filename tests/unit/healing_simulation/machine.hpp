@@ -42,6 +42,9 @@ struct Disk {
   Nanos alarmed_at = 0;  // when the member began to report a difference
   bool is_rolled_back = false;
   bool can_know_of_rollback = false;
+  uint64_t short_log_lacks = 0;  // the recorded index, when the log alone was rolled back
+  bool is_refilling = false;
+  bool was_rolled_back = false;  // before the log alone was
 };
 
 struct Snapshot {

@@ -1,6 +1,7 @@
 #include "unit/healing_simulation/record.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "unit/healing_simulation/process.hpp"
 
@@ -18,6 +19,10 @@ bool is_rebuild(const Machine& receiver, const State& copy) {
   const lf::Replica& replica = receiver.process->replica();
   return replica.is_corrupt() && !replica.is_fresh() &&
          copy.applied.index <= replica.log().last_index() + 2;
+}
+
+bool is_of_pair(const lf::Replica& replica) {
+  return replica.members().count() == 2 && replica.members().write_quorum() == 2;
 }
 
 }  // namespace
@@ -203,6 +208,9 @@ void Record::greeted(Machine& one, Machine& other, bool is_linked) {
     if (!suspect->disk.is_rolled_back || suspect->process->replica().is_fresh()) continue;
     if (!is_linked) {
       note_refusal(*peer, *suspect);
+    } else if (suspect->disk.can_know_of_rollback && suspect->disk.short_log_lacks != 0 &&
+               is_of_pair(peer->process->replica())) {
+      suspect->disk.is_refilling = true;  // The peer has every write, so this excuses no loss.
     } else if (suspect->disk.can_know_of_rollback) {
       broken(4,
              suspect->name() + " links with " + peer->name() + " after its rollback was noticed");
@@ -223,6 +231,12 @@ void Record::check_member(Machine& machine) {
   }
   const support::DiskHealth health = machine.process->monitor().health();
   Disk& disk = machine.disk;
+  if (disk.is_refilling &&
+      machine.process->strategy().state().applied.index >= disk.short_log_lacks) {
+    disk.is_refilling = disk.can_know_of_rollback = false;
+    disk.is_rolled_back = std::exchange(disk.was_rolled_back, false);
+    disk.short_log_lacks = 0;
+  }
   if (health.differing_members.empty() && disk.alarmed_at != 0 && health.last_comparison_ms != 0) {
     disk.alarmed_at = 0;
   } else if (!health.differing_members.empty() && disk.alarmed_at == 0) {

@@ -256,11 +256,15 @@ void Story::roll_back_log(Machine& machine) {
   const lf::testing::SimDisk& old = snapshots_.at(&machine).disk.log;
   // The member has had time to record an index beyond the old log.
   const uint64_t old_end = old.entries.empty() ? UINT32_MAX : old.entries.rbegin()->first;
-  const bool can_know = machine.process != nullptr && machine.process->recorded_index() > old_end;
+  const uint64_t recorded = machine.process == nullptr ? 0 : machine.process->recorded_index();
   note(machine, "the log alone is rolled back");
   take_down(machine, Ending::kKill);
-  machine.disk.log = old;
-  record_.rolled_back(machine, can_know || machine.disk.can_know_of_rollback);
+  Disk& disk = machine.disk;
+  if (disk.short_log_lacks == 0) disk.was_rolled_back = disk.is_rolled_back;
+  disk.short_log_lacks = std::max(disk.short_log_lacks, recorded);
+  disk.is_refilling = false;
+  disk.log = old;
+  record_.rolled_back(machine, recorded > old_end || disk.can_know_of_rollback);
 }
 
 void Story::roll_back_several(Machine& machine) {

@@ -21,6 +21,9 @@ lf::ReplicaSettings Strategy::settings() const {
   settings.node_id = machine.id;
   settings.members = machine.peers;
   settings.is_rejoining = (monitor_->conditions() & KVH_STATE_REJOINING) != 0;
+  settings.is_rolled_back = [this] {
+    return (monitor_->conditions() & KVH_STATE_ROLLED_BACK) != 0;
+  };
   settings.is_first_leader = machine.may_bootstrap;
   settings.is_seed = disk.is_seed && state_.applied.index == 0;
   settings.data_version = state_.writes.count();

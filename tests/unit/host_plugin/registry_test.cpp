@@ -96,7 +96,7 @@ TEST_CASE("one file by two ways is one file") {
 
 TEST_CASE("an incompatible plugin says what it needs and what is here") {
   CHECK(says(failure_in("newer-major", "faulty"),
-             "newer-major.so (test.faulty 1.0.0): needs plugin ABI 99.0, but this host has 1.4"));
+             "newer-major.so (test.faulty 1.0.0): needs plugin ABI 99.0, but this host has 1.5"));
   CHECK(says(failure_in("newer-minor", "faulty"), "needs plugin ABI 1.999"));
   CHECK(says(failure_in("newer-minor", "faulty"), "Use a newer kvhost"));
 }

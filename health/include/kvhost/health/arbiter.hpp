@@ -55,6 +55,9 @@ class Arbiter {
   // Whether this member reaches a write quorum of voters that have its digest.
   bool has_equal_quorum() const;
 
+  // Whether this member, whose log alone was rolled back, may follow a leader again.
+  bool may_refill_log() const;
+
   // ---- this member has been outvoted twice
   // Decides kWithdraw or kHandOver, or names an obstacle.
   Verdict withdrawal() const;
@@ -76,6 +79,9 @@ class Arbiter {
 
 // Why `free_bytes` cannot hold a copy of `bytes`, or nothing.
 std::string space_obstacle(uint64_t bytes, uint64_t free_bytes);
+
+// Whether a write needs exactly one other member, so that each of the two has every write.
+bool is_one_of_two_voters(const support::ClusterView& view);
 
 // Null unless the view lists the member.
 const support::ViewPeer* peer_named(const support::ClusterView& view, const std::string& id);

@@ -6,11 +6,11 @@
 
 namespace kvhost::host {
 
-// The first five allow a step, and the others make it wait.
+// The first six allow a step, and the others make it wait.
 BOOST_DEFINE_FIXED_ENUM_CLASS(Decision, uint8_t, kRebuild, kReplace, kAdd, kHandOver, kWithdraw,
-                              kReplicasDiffer, kNoSource, kNoSpace, kNotItsTurn, kLeaderIsCorrupt,
-                              kNotAMember, kMemberIsConnected, kOtherAddress, kRemovedByOperator,
-                              kQuorumBelowMajority, kEvenVoters, kNoQuorumWithout, kOtherIsJoining,
-                              kQuorumNeedsIt)
+                              kRefillLog, kReplicasDiffer, kNoSource, kNoSpace, kNotItsTurn,
+                              kLeaderIsCorrupt, kNotAMember, kMemberIsConnected, kOtherAddress,
+                              kRemovedByOperator, kQuorumBelowMajority, kEvenVoters,
+                              kNoQuorumWithout, kOtherIsJoining, kQuorumNeedsIt)
 
 }  // namespace kvhost::host

@@ -89,6 +89,7 @@ class DiskMonitor final : public ReplicaMonitor {
   void look_at_cluster(Ordering& strategy, bool is_due);
   void look_as_leader(const support::ClusterView& view, const PeerReports& peers);
   void look_at_hang(Ordering& strategy, const ClusterHealth& cluster, const Arbiter& arbiter);
+  void look_at_short_log(const support::ClusterView& view, const Arbiter& arbiter);
   // Returns what the withdrawal waits for.
   std::string look_at_withdrawal(Ordering& strategy, const Arbiter& arbiter);
   void publish(const ClusterHealth& cluster, std::string withdrawal_obstacle);
@@ -109,11 +110,14 @@ class DiskMonitor final : public ReplicaMonitor {
   std::optional<ReplicaChecks> checks_;
   Handover handover_;
   bool has_followed_during_hang_ = false;
+  bool has_resumed_ = false;  // after a stop for a short log
   int hanging_looks_ = 0;
 
   std::atomic<bool> is_withdrawn_{false};
   // The strategy has the duties of ABI 1.5.
   std::atomic<bool> is_log_opened_{false};
+  std::atomic<bool> is_log_short_{false};  // it lacks entries that the member has applied before
+  std::atomic<int64_t> refills_until_ms_{0};
   std::atomic<bool> do_all_hang_{false};
   mutable support::CheckedMutex mutex_;
   support::DiskHealth found_ KVHOST_UNDER(mutex_);

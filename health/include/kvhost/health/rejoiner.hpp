@@ -59,8 +59,9 @@ class Rejoiner {
 
   // Takes the node out of its cluster, and asks the leader.
   void ask(const std::string& cause);
-  // `ticket` is the one that the file HEALING holds.
-  void look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket);
+  // `ticket` is the one that the file HEALING holds. Unless `may_ask`, a rollback begins no
+  // replacement.
+  void look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket, bool may_ask);
 
   // Whether the node's data is not to be used.
   bool asks() const;

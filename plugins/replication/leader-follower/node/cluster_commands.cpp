@@ -110,9 +110,11 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
     // Read before the promotion: what it ends with may be a new life.
     const std::string held = to_string(replica_->log().last());
     const bool is_forced = is_set(*parsed, "force");
-    CommandEnd told = [this, end, is_forced, held](const Status& status, const std::string&) {
+    CommandEnd told = [this, end, held, before = replica_->state().incarnation](
+                          const Status& status, const std::string&) {
       json::object answer{{"leader", node_.node_id}, {"epoch", replica_->epoch().counter}};
-      if (is_forced) {
+      // A leader that has its quorum needs no force, and gives nothing up.
+      if (replica_->state().incarnation != before) {
         answer["warning"] = "writes that had not reached this node are lost; its log ended at " +
                             held + ". The other nodes must rejoin with empty data directories";
       }

@@ -146,6 +146,9 @@ ReplicaSettings ClusterNode::replica_settings() const {
   }
   const kvh_state_facts facts = machine_.facts();
   settings.is_seed = facts.is_seed != 0;
+  settings.is_rolled_back = [this] {
+    return (machine_.facts().conditions & KVH_STATE_ROLLED_BACK) != 0;
+  };
   settings.is_rejoining = (facts.conditions & KVH_STATE_REJOINING) != 0;
   if (settings.is_rejoining) settings.is_first_leader = false;
   const uint64_t budget = facts.memory_bytes / 4;

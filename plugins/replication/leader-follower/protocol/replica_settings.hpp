@@ -55,6 +55,8 @@ struct ReplicaSettings {
   std::function<uint64_t(NodeKey)> queued_bytes;
   // Whether a checkpoint of this node may replace corrupt tables now. Unset, it always may.
   std::function<bool(const std::string& id)> may_rebuild_from;
+  // Whether the host has found that the log may lack acknowledged entries. It may be empty.
+  std::function<bool()> is_rolled_back;
   uint64_t seed = 1;
 };
 

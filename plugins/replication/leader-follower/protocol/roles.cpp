@@ -120,6 +120,12 @@ Status Roles::check_promotion(bool is_forced, Nanos now) const {
                                               applier_.corruption().message() +
                                               "): stop it and run `kvctl repair DATA_DIR`");
   }
+  if (!is_forced && is_rolled_back()) {
+    return Status(
+        StatusCode::CONFLICT,
+        "cannot promote " + settings_.node_id +
+            ", whose disk was rolled back: promote another member, or see `kvctl doctor`");
+  }
   // Its log and its data are about to be others: there is nothing yet to lead with.
   if (state_.installing) {
     return Status(StatusCode::CONFLICT, settings_.node_id +
@@ -135,7 +141,7 @@ void Roles::take_over(Nanos now, Actions& out) {
 
 // The new epoch's counter exceeds `above` and all that this node has seen.
 void Roles::seek_office(Promotion promotion, uint64_t above, Nanos now, Actions& out) {
-  if (promotion_ || storage_.is_fresh() || state_.installing) return;
+  if (promotion_ || storage_.is_fresh() || state_.installing || is_rolled_back()) return;
   become_follower(out);
   const uint64_t highest = std::max({above, state_.promised.counter, leadership_.accepted.counter});
   state_.promised = {highest + 1, peers_.self()};

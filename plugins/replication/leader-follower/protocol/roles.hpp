@@ -78,6 +78,7 @@ class Roles {
   void fail(Status why, Actions& out);
 
  private:
+  bool is_rolled_back() const { return settings_.is_rolled_back && settings_.is_rolled_back(); }
   // An attempt to lead. It can take several epochs as a candidate, and it succeeds when the node
   // has committed its first entry as the leader.
   struct Promotion {

@@ -89,6 +89,9 @@ typedef struct kvh_state_facts {
 #define KVH_STATE_CORRUPT 1u
 /* This empty node takes the place of a member with the same id. The flag is constant in a run. */
 #define KVH_STATE_REJOINING 2u
+/* Since ABI 1.5. The log may lack entries that this node has acknowledged, so it must not seek the
+ * leadership unless an operator forces it. */
+#define KVH_STATE_ROLLED_BACK 4u
 
 /* state_machine/1 */
 typedef struct kvh_state_machine {

@@ -14,9 +14,9 @@ import (
 // as it is. A peer of the first release answers 404.
 
 const (
-	rebuildPath      = ownPrefix + "rebuild"
-	rebuildPoll      = 250 * time.Millisecond
-	maxHandOverPause = 16 * time.Second
+	rebuildPath     = ownPrefix + "rebuild"
+	rebuildPoll     = 250 * time.Millisecond
+	maxRebuildPause = 16 * time.Second
 )
 
 type rebuildRequest struct {
@@ -27,10 +27,29 @@ type rebuildRequest struct {
 	Attempt uint64 `json:"attempt"`
 }
 
+// backoff runs a step only after a pause that doubles each time.
+type backoff struct {
+	next  time.Time
+	pause time.Duration
+}
+
+func (b *backoff) run(step func()) {
+	if time.Now().Before(b.next) {
+		return
+	}
+	step()
+	if b.pause == 0 {
+		b.pause = rebuildPoll
+	} else if b.pause < maxRebuildPause {
+		b.pause *= 2
+	}
+	b.next = time.Now().Add(b.pause)
+}
+
 // rebuild runs until the state is sound again.
 func (n *Node) rebuild(r *runningRaft) {
-	var handOverAt time.Time
-	for pause := rebuildPoll; ; {
+	var handOvers, attempts backoff
+	for {
 		n.mu.Lock()
 		n.isRebuilding = n.fault.isCorrupt()
 		isDone, members := !n.isRebuilding, n.conf.members.Members
@@ -38,17 +57,21 @@ func (n *Node) rebuild(r *runningRaft) {
 		if isDone {
 			return
 		}
-		if time.Now().After(handOverAt) {
-			n.giveUpLead()
-			if handOverAt = time.Now().Add(pause); pause < maxHandOverPause {
-				pause *= 2
-			}
-		}
+		handOvers.run(n.giveUpLead)
+		var sources []Member
 		for id, source := range members { // in random order
 			if id != n.raftID && n.isSound(id) && n.mayRebuildFrom(source) {
-				n.giveUpLead()
-				n.rebuildFrom(r, source)
+				sources = append(sources, source)
 			}
+		}
+		if len(sources) == 0 {
+			attempts = backoff{} // The host spaces the turns.
+		} else {
+			attempts.run(func() {
+				for _, source := range sources {
+					n.rebuildFrom(r, source)
+				}
+			})
 		}
 		if !n.sleep(rebuildPoll) {
 			return
@@ -97,7 +120,7 @@ func (n *Node) rebuildFrom(r *runningRaft, source Member) {
 		}
 		return err == nil
 	}
-	if !ask(0) {
+	if !n.mayRebuildFrom(source) || !ask(0) {
 		return
 	}
 	// The state must not move past the checkpoint while that is in flight.
