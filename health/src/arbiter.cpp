@@ -213,7 +213,8 @@ bool Arbiter::may_refill_log() const {
   const PeerHealth* const other =
       report_of(std::ranges::find_if(view.peers, &support::ViewPeer::is_voter)->id);
   if (other == nullptr || !is_replica(*other) || node_.role() == KVH_ROLE_LEARNER) return false;
-  return static_cast<bool>(decide(Decision::kRefillLog));
+  // The short log may end at a time with two voters. Release 0.5.0 cannot confirm the number.
+  return (other->is_of_pair || other->place == 0) && decide(Decision::kRefillLog);
 }
 
 // ---- withdrawals

@@ -94,6 +94,7 @@ void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
   board_.update([&, is_marked = !tables_.corrupt_table().empty()](HealthReport& own) {
     own.is_corrupt = is_marked || !view.corruption.empty();
     own.place = health_hash(view.address);
+    own.is_of_pair = is_one_of_two_voters(view);
   });
   desk_->examine(view, peers, is_log_opened_);
   look_as_leader(view, peers);
@@ -151,7 +152,6 @@ std::string DiskMonitor::look_at_withdrawal(Ordering& strategy, const Arbiter& a
 
 void DiskMonitor::look_at_short_log(const support::ClusterView& view, const Arbiter& arbiter) {
   if (with_.node.applied().index >= board_.notes().log_index) is_log_short_ = false;
-  // The members in the short log may be those of an earlier time.
   const auto is_listed = [&](const auto& peer) { return lists(view, peer.first); };
   if (has_resumed_ || rejoiner_.asks() || !std::ranges::all_of(board_.memory().peers, is_listed) ||
       !arbiter.may_refill_log()) {

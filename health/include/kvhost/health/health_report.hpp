@@ -83,6 +83,7 @@ struct HealthReport {
 
   bool hangs = false;
   bool leads = false;         // it is a leader that serves
+  bool is_of_pair = false;    // it knows of exactly one other voter, which each write needs
   bool is_withdrawn = false;  // its data differs from that of a majority
   bool may_be_lossy = false;
   std::vector<uint64_t> refused;  // the processes whose disks it knows to be rolled back
