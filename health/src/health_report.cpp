@@ -25,7 +25,7 @@ constexpr std::array kReportFlags = {&HealthReport::hangs,
                                      &HealthReport::is_copying,
                                      &HealthReport::differs,
                                      &HealthReport::has_equal_quorum,
-&HealthReport::is_of_pair};
+                                     &HealthReport::is_of_pair};
 // The other fields of a member report take the rest of 1 KiB.
 constexpr std::size_t kMostDiskBytes = 800;
 

@@ -21,8 +21,16 @@ bool is_rebuild(const Machine& receiver, const State& copy) {
          copy.applied.index <= replica.log().last_index() + 2;
 }
 
-bool is_of_pair(const lf::Replica& replica) {
-  return replica.members().count() == 2 && replica.members().write_quorum() == 2;
+// Whether the last committed membership has two voters, which each write needs.
+bool is_pair(const World& world) {
+  const lf::Replica* newest = nullptr;
+  for (const Machine& machine : world.machines) {
+    if (machine.process == nullptr) continue;
+    const lf::Replica& replica = machine.process->replica();
+    if (newest == nullptr || replica.commit_index() > newest->commit_index()) newest = &replica;
+  }
+  return newest != nullptr && newest->own_hello("").details->members.size() == 2 &&
+         newest->members().chosen_write_quorum != 1;
 }
 
 }  // namespace
@@ -209,8 +217,8 @@ void Record::greeted(Machine& one, Machine& other, bool is_linked) {
     if (!is_linked) {
       note_refusal(*peer, *suspect);
     } else if (suspect->disk.can_know_of_rollback && suspect->disk.short_log_lacks != 0 &&
-               is_of_pair(peer->process->replica())) {
-      suspect->disk.is_refilling = true;  // The peer has every write, so this excuses no loss.
+               (suspect->disk.is_refilling || is_pair(world_))) {
+      suspect->disk.is_refilling = true;  // The other has every write, so this excuses no loss.
     } else if (suspect->disk.can_know_of_rollback) {
       broken(4,
              suspect->name() + " links with " + peer->name() + " after its rollback was noticed");
