@@ -158,10 +158,10 @@ void ReportBoard::note_evidence(const std::string& id, const PeerHealth& peer) {
 
 bool ReportBoard::proves_own_rollback(const HealthReport& report) const {
   if (!own_.pulse || memory_.cluster == 0 || report.cluster != memory_.cluster) return false;
-  const HealthReport& own = own_;
-  return std::ranges::any_of(report.evidence, [&own](const Evidence& evidence) {
-    return evidence.process == own.process && lacks(*own.pulse, evidence.seen);
-  });
+  for (const Evidence& evidence : report.evidence) {
+    if (evidence.process == own_.process && lacks(*own_.pulse, evidence.seen)) return true;
+  }
+  return false;
 }
 
 Status ReportBoard::rejection(const std::string& id, const PeerHealth& peer) const {
