@@ -214,7 +214,8 @@ void Record::note_refusal(Machine& witness, Machine& suspect) {
 void Record::greeted(Machine& one, Machine& other, bool is_linked) {
   for (auto [suspect, peer] : {std::pair(&one, &other), std::pair(&other, &one)}) {
     if (!suspect->disk.is_rolled_back || suspect->process->replica().is_fresh()) continue;
-    // A short log is refilled on the word of the other voter, whose own rollback nobody has noticed.
+    // A short log is refilled on the word of the other voter, whose own rollback nobody has
+    // noticed.
     const bool trusts_stale_peer = suspect->disk.short_log_lacks != 0 &&
                                    peer->disk.is_rolled_back && !peer->disk.can_know_of_rollback;
     if (!is_linked) {
