@@ -12,8 +12,6 @@ namespace {
 constexpr std::chrono::seconds kLongestLogWait{10};
 // After a pause of the whole process, one look may come before the sync that has long finished.
 constexpr int kLooksForHang = 2;
-// For this long, the other of two voters may still seem to serve alone, and to refuse this member.
-constexpr int64_t kRefillMs = 15'000;
 
 bool serves(const support::ClusterView& view) {
   return view.membership == "member" && view.obstacle.empty() && !view.lacks_quorum &&
@@ -118,7 +116,7 @@ void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
   checks_->look(cluster, is_due, is_view_current);
   const bool withdraws = checks_->must_withdraw() && !is_withdrawn_ && pulse_ != nullptr;
   publish({own, peers, view}, withdraws ? look_at_withdrawal(strategy, arbiter) : "");
-  if (is_log_short_) look_at_short_log(view, arbiter);
+  if (short_log_.look(view, arbiter, rejoiner_.asks())) update_withdrawn();
 }
 
 void DiskMonitor::look_as_leader(const support::ClusterView& view, const PeerReports& peers) {
@@ -148,21 +146,6 @@ std::string DiskMonitor::look_at_withdrawal(Ordering& strategy, const Arbiter& a
   handover_.attempt(strategy, arbiter.independent_successors(), "a majority has other data",
                     with_.node.steady_ms(), with_.log);
   return "it hands over the leadership first";
-}
-
-void DiskMonitor::look_at_short_log(const support::ClusterView& view, const Arbiter& arbiter) {
-  if (with_.node.applied().index >= board_.notes().log_index) is_log_short_ = false;
-  const auto is_listed = [&](const auto& peer) { return lists(view, peer.first); };
-  if (has_resumed_ || rejoiner_.asks() || !std::ranges::all_of(board_.memory().peers, is_listed) ||
-      !arbiter.may_refill_log()) {
-    return;
-  }
-  has_resumed_ = true;
-  refills_until_ms_ = with_.node.steady_ms() + kRefillMs;
-  board_.change_notes([](HealingNotes& notes) { notes.has_stopped = false; });
-  update_withdrawn();
-  with_.log.log(engine::LogLevel::kWarning,
-                "this member takes part again, because the other voter has all that its log lacks");
 }
 
 void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster,
@@ -245,7 +228,7 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
     free = free_bytes_for_copy(with_.files, settings_.data_dir).value_or(UINT64_MAX);
   rebuilder_.set_free_bytes(free);
   const bool may_refill =
-      with_.node.steady_ms() < refills_until_ms_ && is_one_of_two_voters(with_.strategy->view());
+      short_log_.awaits_refill() && is_one_of_two_voters(with_.strategy->view());
   rejoiner_.look(*with_.strategy, peers, pulse_ == nullptr ? 0 : pulse_->stored_ticket(),
                  !may_refill);
 }
@@ -292,27 +275,14 @@ uint64_t DiskMonitor::conditions() const {
   // A strategy that does not ask for a source begins a rebuild as soon as it sees the flag.
   const bool is_corrupt =
       !tables_.corrupt_table().empty() && (is_log_opened_ || rebuilder_.has_turn());
-  const bool is_rolled_back = is_log_short_ || board_.notes().has_stopped;
+  const bool is_rolled_back = short_log_.is_short() || board_.notes().has_stopped;
   return (is_corrupt ? KVH_STATE_CORRUPT : 0) | (is_rolled_back ? KVH_STATE_ROLLED_BACK : 0) |
          (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
 }
 
 void DiskMonitor::log_opened(uint64_t last_index) {
   is_log_opened_ = true;
-  const uint64_t recorded = pulse_ == nullptr ? 0 : pulse_->watch_log();
-  // After a crash during an install, the tables may be ahead of the log.
-  if (std::max(last_index, with_.node.applied().index) >= recorded) return;
-  with_.log.log(engine::LogLevel::kError, "the log ends at index " + std::to_string(last_index) +
-                                              ", but it has had index " + std::to_string(recorded) +
-                                              ", so its disk was rolled back");
-  // A member without peers has the best copy that is left.
-  const bool stops = has_level() && !board_.memory().peers.empty();
-  board_.change_notes([&](HealingNotes& notes) {
-    notes.has_stopped = notes.has_stopped || stops;
-    if (!stops) notes.log_index = last_index;
-  });
-  is_log_short_ = stops;
-  if (stops) refills_until_ms_ = with_.node.steady_ms() + kRefillMs;
+  if (pulse_ != nullptr) short_log_.open(last_index, pulse_->watch_log(), has_level());
   update_withdrawn();
 }
 

@@ -1,6 +1,6 @@
 // Watches a node's disk, and in a cluster those of the other members. It connects the mechanisms:
 //
-// - A rolled-back member is refused: pulse.hpp, witness.hpp, report_board.hpp.
+// - A rolled-back member is refused: pulse.hpp, witness.hpp, report_board.hpp, short_log.hpp.
 // - A member that cannot use its data replaces itself: rejoin_desk.hpp, rejoiner.hpp.
 // - A corrupt table is rebuilt by the strategy: table_checks.hpp, rebuilder.hpp.
 // - The replicas are compared: comparisons.hpp, replica_checks.hpp, digest_worker.hpp.
@@ -28,6 +28,7 @@
 #include "kvhost/health/rejoin_desk.hpp"
 #include "kvhost/health/rejoiner.hpp"
 #include "kvhost/health/replica_checks.hpp"
+#include "kvhost/health/short_log.hpp"
 #include "kvhost/health/table_checks.hpp"
 #include "replica/replica_monitor.hpp"
 #include "request/node_view.hpp"
@@ -89,7 +90,6 @@ class DiskMonitor final : public ReplicaMonitor {
   void look_at_cluster(Ordering& strategy, bool is_due);
   void look_as_leader(const support::ClusterView& view, const PeerReports& peers);
   void look_at_hang(Ordering& strategy, const ClusterHealth& cluster, const Arbiter& arbiter);
-  void look_at_short_log(const support::ClusterView& view, const Arbiter& arbiter);
   // Returns what the withdrawal waits for.
   std::string look_at_withdrawal(Ordering& strategy, const Arbiter& arbiter);
   void publish(const ClusterHealth& cluster, std::string withdrawal_obstacle);
@@ -101,6 +101,7 @@ class DiskMonitor final : public ReplicaMonitor {
   Rejoiner rejoiner_;
   TableChecks tables_{with_.files, settings_.data_dir, with_.node, with_.log};
   Rebuilder rebuilder_{board_, with_.node, with_.log};
+  ShortLog short_log_{board_, with_.node, with_.log};
   std::unique_ptr<Pulse> pulse_;
   std::unique_ptr<DigestWorker> digests_;
   std::unique_ptr<RejoinDesk> desk_;
@@ -110,14 +111,11 @@ class DiskMonitor final : public ReplicaMonitor {
   std::optional<ReplicaChecks> checks_;
   Handover handover_;
   bool has_followed_during_hang_ = false;
-  bool has_resumed_ = false;  // after a stop for a short log
   int hanging_looks_ = 0;
 
   std::atomic<bool> is_withdrawn_{false};
   // The strategy has the duties of ABI 1.5.
   std::atomic<bool> is_log_opened_{false};
-  std::atomic<bool> is_log_short_{false};  // it lacks entries that the member has applied before
-  std::atomic<int64_t> refills_until_ms_{0};
   std::atomic<bool> do_all_hang_{false};
   mutable support::CheckedMutex mutex_;
   support::DiskHealth found_ KVHOST_UNDER(mutex_);
