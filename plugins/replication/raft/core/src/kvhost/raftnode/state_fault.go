@@ -16,6 +16,8 @@ type stateFault struct {
 	isSole   bool // there is no other member
 	// The state may lack writes that were acknowledged before the last restart.
 	isBehind bool
+	// The host has marked a table, and may find it intact again.
+	isFromHost bool
 }
 
 func (f stateFault) isCorrupt() bool    { return f.cause != "" }
@@ -107,20 +109,18 @@ func (n *Node) clearFault() {
 	}
 }
 
-const foundByHost = "a read has found a corrupt table, which the node's log names"
-
 // heedHost starts a rebuild if the host has found a corrupt table, and ends it if the table is intact.
 func (n *Node) heedHost() {
 	isCorrupt := n.host.Facts().IsCorrupt
 	n.mu.Lock()
 	r, isKnown := n.raft, n.fault.isCorrupt() || len(n.conf.members.Members) == 1
-	isCleared := !isCorrupt && n.fault.cause == foundByHost && !n.fault.isPaused
+	isCleared := !isCorrupt && n.fault.isFromHost && !n.fault.isPaused
 	if isCleared {
 		n.fault = stateFault{}
 	}
 	n.mu.Unlock()
 	if !isKnown && isCorrupt {
-		n.noteFault(r, stateFault{cause: foundByHost})
+		n.noteFault(r, stateFault{cause: "a read has found a corrupt table, which the node's log names", isFromHost: true})
 	}
 }
 
