@@ -246,6 +246,15 @@ TEST_CASE("a scrub checks every table while others read and write, and names the
   CHECK(story.engine().background_error().is_ok());
 }
 
+TEST_CASE("a scrub does not call a table of a newer format corrupt") {
+  Story story;
+  story.put("k", "v");
+  story.flush();
+  story.disk.flip_bits("db/tables/" + story.disk.list("db/tables")->front(), 8, 0x40);
+  CHECK(story.engine().scrub({}).status().code() == StatusCode::FORMAT_UNSUPPORTED);
+  CHECK(story.engine().statistics().scrub_damaged_tables == 0);
+}
+
 TEST_CASE("a slow scrub keeps to its rate and does not hold up the end") {
   Story story;
   for (int i = 0; i < 50; ++i) story.put("k" + std::to_string(i), std::string(1000, 'v'));
