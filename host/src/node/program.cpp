@@ -1,13 +1,13 @@
 #include "node/program.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <ostream>
 
 #include "config/config_pages.hpp"
 #include "kvhost/version.h"
+#include "logging/exit_flush.hpp"
 #include "node/command_line.hpp"
 #include "node/node.hpp"
 #include "node/offline.hpp"
@@ -113,21 +113,6 @@ void announce(const Console& console, const Node& node, ComponentLog& log) {
   console.out << "ready" << std::endl;
   log.info("ready" + (all.empty() ? "" : ": " + all));
 }
-
-// A plugin that cannot continue ends the process with quick_exit(), and its last line must get out.
-class FlushAtQuickExit {
- public:
-  explicit FlushAtQuickExit(Log& log) {
-    current_ = &log;
-    static_cast<void>(std::at_quick_exit([] {
-      if (Log* const open = current_) open->flush();
-    }));
-  }
-  ~FlushAtQuickExit() { current_ = nullptr; }
-
- private:
-  static inline std::atomic<Log*> current_{nullptr};
-};
 
 int serve(const Console& console, const CommandLine& command) {
   OwnProgram program;
