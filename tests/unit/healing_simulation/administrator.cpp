@@ -302,6 +302,12 @@ bool Administrator::repair(const Advice& advice) {
   const bool is_advised =
       says(remedy, "kvctl repair --in-place") || says(remedy, "kvctl help repair");
   if (!is_advised || advice.machine == nullptr) return false;
+  const auto disk = advice.machine->process->status().disk;
+  if (disk && disk->rebuild && disk->rebuild->lacks_space) {
+    world_.time.end("rule 6: doctor advises a repair of " + advice.machine->id +
+                    ", which only lacks space");
+    return true;
+  }
   world_.record.count("the operator repairs a member");
   recover(*advice.machine, /*is_advised=*/false);
   return true;
