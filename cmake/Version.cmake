@@ -31,4 +31,4 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/commit.cpp @ONLY CONTENT [
 const char* kvhost::support::commit_suffix() { return "@KVHOST_COMMIT_SUFFIX@"; }
 ]])
 add_library(kvhost_commit STATIC EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/generated/commit.cpp)
-target_include_directories(kvhost_commit PUBLIC ${PROJECT_SOURCE_DIR}/support/include)
+target_include_directories(kvhost_commit PUBLIC ${PROJECT_SOURCE_DIR}/lib/support/include)

@@ -47,7 +47,7 @@ kvhost_fuzz_target(etcd_wire TARGET kvhost_etcd_server CORPUS ${replayed}/fuzz/e
 kvhost_fuzz_target(users_file TARGET kvhost_users_file CORPUS ${replayed}/users)
 kvhost_fuzz_target(jwt TARGET kvhost_jwt CORPUS ${replayed}/fuzz/jwt)
 kvhost_fuzz_target(proxy_header TARGET kvhost_net CORPUS ${replayed}/fuzz/proxy_header
-  INCLUDES ${PROJECT_SOURCE_DIR}/net/src)
+  INCLUDES ${PROJECT_SOURCE_DIR}/lib/net/src)
 kvhost_fuzz_target(forwarded_address TARGET transport_http LIBRARIES kvhost_net
   CORPUS ${replayed}/fuzz/forwarded_address)
 kvhost_fuzz_target(member_report TARGET kvhost_health LIBRARIES kvhost_test_support

@@ -5,7 +5,7 @@
 
 #include "fuzz/property.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
-#include "kvhost/health/healing_file.hpp"
+#include "kvhost/healing/healing_file.hpp"
 #include "support/crash_file_system.hpp"
 
 namespace kvhost::host {

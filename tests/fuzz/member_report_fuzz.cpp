@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "fuzz/property.hpp"
-#include "kvhost/health/comparisons.hpp"
-#include "kvhost/health/rejoin_desk.hpp"
-#include "kvhost/health/rejoiner.hpp"
+#include "kvhost/healing/comparisons.hpp"
+#include "kvhost/healing/rejoin_desk.hpp"
+#include "kvhost/healing/rejoiner.hpp"
 #include "replica/members.hpp"
 #include "support/crash_file_system.hpp"
-#include "unit/health/still_node.hpp"
+#include "unit/healing/still_node.hpp"
 
 namespace kvhost::host {
 namespace {

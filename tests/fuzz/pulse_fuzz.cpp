@@ -8,8 +8,8 @@
 #include "fuzz/property.hpp"
 #include "kvhost/byte_writer.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
-#include "kvhost/health/pulse_file.hpp"
-#include "kvhost/health/witness.hpp"
+#include "kvhost/healing/pulse_file.hpp"
+#include "kvhost/healing/witness.hpp"
 #include "support/crash_file_system.hpp"
 
 namespace kvhost::host {

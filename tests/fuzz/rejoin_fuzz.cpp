@@ -7,7 +7,7 @@
 
 #include "fuzz/property.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
-#include "kvhost/health/rejoin_files.hpp"
+#include "kvhost/healing/rejoin_files.hpp"
 #include "kvhost/utf8.hpp"
 #include "support/crash_file_system.hpp"
 

@@ -10,7 +10,7 @@
 
 #include "entry/store_facade.hpp"
 #include "kvhost/engine/options.hpp"
-#include "kvhost/health/handover.hpp"
+#include "kvhost/healing/handover.hpp"
 #include "logging/log.hpp"
 #include "replica/members.hpp"
 #include "request/ordering.hpp"

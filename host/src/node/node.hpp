@@ -22,7 +22,7 @@
 #include "kvhost/datadir/strategy_change.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/engine.hpp"
-#include "kvhost/health/live_monitor.hpp"
+#include "kvhost/healing/live_monitor.hpp"
 #include "logging/log.hpp"
 #include "metrics/disk_metrics.hpp"
 #include "metrics/engine_metrics.hpp"

@@ -12,7 +12,7 @@
 #include "config/config_pages.hpp"
 #include "config/node_settings.hpp"
 #include "config/option_values.hpp"
-#include "kvhost/health/rejoiner.hpp"
+#include "kvhost/healing/rejoiner.hpp"
 #include "kvhost/net/trusted_proxies.hpp"
 #include "plugin/loaded_component.hpp"
 #include "plugin/plugin_registry.hpp"

@@ -17,7 +17,7 @@
 #include "adapters/replication_adapter.hpp"
 #include "entry/store_facade.hpp"
 #include "kvhost/engine/path_watch.hpp"
-#include "kvhost/health/disk_monitor.hpp"
+#include "kvhost/healing/disk_monitor.hpp"
 #include "logging/log.hpp"
 #include "node/full_disks.hpp"
 #include "replica/members.hpp"

@@ -1,5 +1,5 @@
 // Starts a node, and lets a member that finds its data corrupt ask for its replacement instead of
-// exiting. kvhost/health/rejoin_desk.hpp explains the protocol.
+// exiting. kvhost/healing/rejoin_desk.hpp explains the protocol.
 //
 // Threads:   main.
 // Lifetime:  it must outlive the node that it starts, whose scratch directory it then removes.

@@ -69,7 +69,7 @@ TEST_CASE("bans: nothing sleeps without a listed reason") {
         {"host/src/logging/log.cpp", "spdlog cannot signal an empty queue; the wait ends in 1 s"},
         {"kvctl/src/invocation.cpp", "kvctl polls at intervals, and a signal ends the process"},
         {"sdk/conformance/process_facts.cpp", "the checks poll plugins that signal nothing"},
-        {"store/src/admin/settle_command.cpp",
+        {"lib/store/src/admin/settle_command.cpp",
          "nothing announces its conditions; each poll notices a stop or the deadline"},
         {kRaftCore + "raftlog/next_segment.go",
          "etcd's WAL does not announce its next segment; the wait ends in 200 ms"},
@@ -125,7 +125,7 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
 TEST_CASE("bans: no code outside a strategy knows it by its name") {
   enforce({R"re("(raft|leader-follower)")re",
            {R"(ordering.name() == "raft")", R"(kOwn = {"wal", "leader-follower"};)"},
-           {{"support/include/support/released_strategies.hpp",
+           {{"lib/support/include/support/released_strategies.hpp",
              "released plugins and nodes declare no traits of ABI 1.3"}},
            "plugins/replication"},
           "decide by the strategy's traits or its view");

@@ -26,27 +26,27 @@ struct Layer {
 const std::vector<Layer>& layers() {
   static const std::string sdk = "sdk/include";
   static const std::string core = "core/include";
-  static const std::string support = "support/include";
-  static const std::string tls = "tls/include";
+  static const std::string support = "lib/support/include";
+  static const std::string tls = "lib/tls/include";
   static const std::vector<Layer> list = {
       {"sdk", {}, {"boost/", "openssl/"}},
       {"core", {sdk}, {"boost/", "openssl/"}},
-      {"support", {sdk}, {"openssl/"}},
-      {"store", {sdk, support, core}, {"boost/asio", "openssl/"}},
-      {"datadir", {sdk, support, core, "store/src"}, {"boost/asio", "openssl/"}},
-      {"health", {sdk, support, core, "store/src", "datadir/include"}, {"boost/asio", "openssl/"}},
-      {"tls", {sdk}, {"boost/"}},
-      {"net", {sdk, support, tls}, {"openssl/"}},
+      {"lib/support", {sdk}, {"openssl/"}},
+      {"lib/store", {sdk, support, core}, {"boost/asio", "openssl/"}},
+      {"lib/datadir", {sdk, support, core, "lib/store/src"}, {"boost/asio", "openssl/"}},
+      {"lib/healing", {sdk, support, core, "lib/store/src", "lib/datadir/include"}, {"boost/asio", "openssl/"}},
+      {"lib/tls", {sdk}, {"boost/"}},
+      {"lib/net", {sdk, support, tls}, {"openssl/"}},
       {"host",
-       {sdk, support, core, tls, "store/src", "net/include", "security/include", "datadir/include", "health/include"},
+       {sdk, support, core, tls, "lib/store/src", "lib/net/include", "lib/security/include", "lib/datadir/include", "lib/healing/include"},
        {"openssl/"}},
-      {"security",
-       {sdk, support, core, tls, "store/src", "net/include", "plugins/auth/static"},
+      {"lib/security",
+       {sdk, support, core, tls, "lib/store/src", "lib/net/include", "plugins/auth/static"},
        {"openssl/"}},
       {"client", {sdk, support, tls}, {"openssl/"}},
       {"kvctl/templates", {sdk}, {}},
       {"kvctl",
-       {sdk, "sdk/conformance", support, core, "host/include", "net/include", "client/include", tls,
+       {sdk, "sdk/conformance", support, core, "host/include", "lib/net/include", "client/include", tls,
         "plugins/auth/static", "plugins/services/backup/remote", "plugins/transport-http/document"},
        {"openssl/"}},
       // The microbenchmarks measure private classes.
@@ -148,10 +148,10 @@ TEST_CASE("layering: forbidden includes are recognised") {
       {"sdk/include/kvhost/x.hpp", "<boost/json.hpp>"},
       {"sdk/include/kvhost/x.hpp", "\"kvhost/engine/engine.hpp\""},
       {"core/src/base/x.cpp", "\"support/units.hpp\""},
-      {"support/src/x.cpp", "<kvhost/engine/engine.hpp>"},
-      {"store/src/admin/x.cpp", "\"config/address.hpp\""},
-      {"store/src/admin/x.cpp", "\"version/version.hpp\""},
-      {"net/src/x.cpp", "\"request/store_core.hpp\""},
+      {"lib/support/src/x.cpp", "<kvhost/engine/engine.hpp>"},
+      {"lib/store/src/admin/x.cpp", "\"config/address.hpp\""},
+      {"lib/store/src/admin/x.cpp", "\"version/version.hpp\""},
+      {"lib/net/src/x.cpp", "\"request/store_core.hpp\""},
       {"host/src/node/x.cpp", "\"kvhost/client/client.hpp\""},
       {"client/src/x.cpp", "\"../../plugins/transport-tcp/session.hpp\""},
       {"kvctl/src/x.cpp", "\"config/address.hpp\""},
@@ -179,7 +179,7 @@ TEST_CASE("layering: inside the store, includes go to the left only") {
   const std::map<std::string, int> rank = {
       {"runtime", 0}, {"request", 1}, {"access", 2}, {"idempotency", 2}, {"replica", 2},
       {"shard", 2},   {"lease", 3},   {"watch", 3},  {"admin", 3},       {"entry", 4}};
-  check_folder_order("store/src", rank);
+  check_folder_order("lib/store/src", rank);
 }
 
 TEST_CASE("layering: other libraries include only these headers of the store") {
@@ -194,9 +194,9 @@ TEST_CASE("layering: other libraries include only these headers of the store") {
   for (const auto& file : sources()) paths.insert(file.path);
   std::set<std::string> used;
   for (const auto& file : sources()) {
-    if (file.is_under("store") || file.is_under("tests") || file.is_under("plugins")) continue;
+    if (file.is_under("lib/store") || file.is_under("tests") || file.is_under("plugins")) continue;
     for (const auto& line : file.lines) {
-      if (paths.contains("store/src/" + included(line))) used.insert(included(line));
+      if (paths.contains("lib/store/src/" + included(line))) used.insert(included(line));
     }
   }
   CHECK(used == offered);

@@ -20,9 +20,8 @@ struct SourceFile {
 
 inline std::vector<SourceFile> read_sources() {
   namespace fs = std::filesystem;
-  static const char* const kRooms[] = {"sdk",     "core",     "host",  "kvctl",    "client",
-                                       "support", "store",    "net",   "tls",      "plugins",
-                                       "bench",   "examples", "tests", "security", "datadir"};
+  static const char* const kRooms[] = {"sdk", "core",    "host",  "kvctl",    "client",
+                                       "lib", "plugins", "bench", "examples", "tests"};
   std::vector<SourceFile> files;
   for (const char* room : kRooms) {
     const fs::path folder = fs::path(kvhost::testing::source_dir()) / room;

@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "kvhost/health/decision.hpp"
+#include "kvhost/healing/decision.hpp"
 #include "unit/healing_simulation/story.hpp"
 
 namespace kvhost::simulation {

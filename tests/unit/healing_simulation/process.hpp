@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "kvhost/health/disk_monitor.hpp"
+#include "kvhost/healing/disk_monitor.hpp"
 #include "support/node_status.hpp"
 #include "unit/healing_simulation/strategy.hpp"
 

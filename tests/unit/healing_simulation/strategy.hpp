@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "kvhost/health/disk_monitor.hpp"
+#include "kvhost/healing/disk_monitor.hpp"
 #include "unit/healing_simulation/copies.hpp"
 #include "unit/healing_simulation/links.hpp"
 #include "unit/healing_simulation/world.hpp"

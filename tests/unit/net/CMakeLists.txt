@@ -1,5 +1,5 @@
 if(TARGET kvhost_net)
   kvhost_add_test(test_net FOLDERS . LIBRARIES kvhost::net Threads::Threads)
-  target_include_directories(test_net PRIVATE ${PROJECT_SOURCE_DIR}/net/src)
+  target_include_directories(test_net PRIVATE ${PROJECT_SOURCE_DIR}/lib/net/src)
   target_link_options(test_net PRIVATE LINKER:--wrap=recvmsg,--wrap=epoll_wait)
 endif()
