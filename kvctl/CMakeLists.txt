@@ -33,7 +33,7 @@ kvhost_unity(kvhost_kvctl BY_FOLDER APART ${templates})
 kvhost_optimize(kvhost_kvctl RELEASE -O1 DEV -Og)
 target_include_directories(kvhost_kvctl PUBLIC src)
 target_link_libraries(kvhost_kvctl
-  PUBLIC kvhost::client kvhost::sdk kvhost_findings kvhost_http_documents Boost::json
+  PUBLIC kvhost::client kvhost::sdk kvhost::diagnosis kvhost_http_documents Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
     kvhost::tls kvhost_commit kvhost_users_file kvhost_backup_remote Boost::program_options ${HIREDIS_LIBRARY})
 

@@ -1,4 +1,4 @@
 # The private libraries. Each depends only on earlier ones, and none is installed.
-foreach(library support tls store datadir healing net security)
+foreach(library support diagnosis tls store datadir healing net security)
   add_subdirectory(${library})
 endforeach()

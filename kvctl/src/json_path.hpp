@@ -7,10 +7,10 @@
 #include <chrono>
 #include <string_view>
 
+#include "diagnosis/json_path.hpp"
+#include "diagnosis/node_parts.hpp"
+#include "diagnosis/node_stats.hpp"
 #include "kvhost/client/client.hpp"
-#include "support/json_path.hpp"
-#include "support/node_parts.hpp"
-#include "support/node_stats.hpp"
 
 namespace kvhost::kvctl {
 

@@ -16,5 +16,5 @@ if(KVHOST_UNITY)
 endif()
 target_include_directories(kvhost_store PUBLIC src)
 target_link_libraries(kvhost_store
-  PUBLIC kvhost::core kvhost::sdk kvhost::support Boost::json
-  PRIVATE PkgConfig::SODIUM kvhost_findings kvhost_warnings Threads::Threads)
+  PUBLIC kvhost::core kvhost::sdk kvhost::support kvhost::diagnosis Boost::json
+  PRIVATE PkgConfig::SODIUM kvhost_warnings Threads::Threads)

@@ -9,9 +9,9 @@
 #include <atomic>
 #include <cstdint>
 
+#include "diagnosis/filter_summary.hpp"
 #include "plugin/component_instance.hpp"
 #include "request/filter_chain.hpp"
-#include "support/filter_summary.hpp"
 
 namespace kvhost::host {
 

@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "adapters/typed_view.hpp"
+#include "diagnosis/json_path.hpp"
+#include "diagnosis/released_strategies.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/overdue_calls.hpp"
 #include "plugin/plugin_words.hpp"
 #include "request/pending_call.hpp"
-#include "support/json_path.hpp"
-#include "support/released_strategies.hpp"
 #include "support/watched_call.hpp"
 
 namespace kvhost::host {

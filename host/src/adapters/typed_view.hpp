@@ -5,8 +5,8 @@
 // Errors:    none. An invalid view becomes an obstacle, so the node is not ready.
 #pragma once
 
+#include "diagnosis/cluster_view.hpp"
 #include "kvhost/strategy_view.hpp"
-#include "support/cluster_view.hpp"
 
 namespace kvhost::host {
 

@@ -10,9 +10,9 @@
 #include "config/member_variables.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
+#include "diagnosis/released_strategies.hpp"
 #include "kvhost/memory_limit.hpp"
 #include "support/backup_paths.hpp"
-#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "diagnosis/disk_health.hpp"
 #include "metrics/metric_family.hpp"
-#include "support/disk_health.hpp"
 
 namespace kvhost::host {
 

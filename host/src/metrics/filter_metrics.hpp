@@ -5,8 +5,8 @@
 
 #include <vector>
 
+#include "diagnosis/filter_summary.hpp"
 #include "metrics/metric_family.hpp"
-#include "support/filter_summary.hpp"
 
 namespace kvhost::host {
 

@@ -26,9 +26,9 @@
 #include <vector>
 
 #include "crash/thread_sample.hpp"
+#include "diagnosis/plugin_trouble.hpp"
 #include "plugin/call_owner.hpp"
 #include "support/checked_mutex.hpp"
-#include "support/plugin_trouble.hpp"
 #include "support/watched_call.hpp"
 
 namespace kvhost::host {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "config/option_values.hpp"
+#include "diagnosis/change_steps.hpp"
 #include "kvhost/result.hpp"
 #include "node/node_plan.hpp"
-#include "support/change_steps.hpp"
 
 namespace kvhost::host {
 

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "admin/backup_sources.hpp"
+#include "diagnosis/released_strategies.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -23,7 +24,6 @@
 #include "node/running_section.hpp"
 #include "node/self_replacement.hpp"
 #include "services/process_memory.hpp"
-#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {

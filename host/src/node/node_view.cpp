@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "config/node_schema.hpp"
+#include "diagnosis/cluster_findings.hpp"
 #include "kvhost/abi/transport.h"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/version.h"
@@ -10,7 +11,6 @@
 #include "node/service_commands.hpp"
 #include "plugin/plugin_report.hpp"
 #include "request/pending_call.hpp"
-#include "support/cluster_findings.hpp"
 #include "support/watched_call.hpp"
 
 namespace kvhost::host {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "config/embedded_texts.hpp"
+#include "diagnosis/cluster_findings.hpp"
+#include "diagnosis/json_path.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
-#include "support/cluster_findings.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -1,6 +1,6 @@
 #include "plugin/plugin_report.hpp"
 
-#include "support/node_parts.hpp"
+#include "diagnosis/node_parts.hpp"
 
 namespace kvhost::host {
 namespace {

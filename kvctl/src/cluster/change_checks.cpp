@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <set>
 
+#include "diagnosis/released_strategies.hpp"
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/tls/certificates.hpp"
-#include "support/released_strategies.hpp"
 
 namespace kvhost::kvctl {
 namespace {

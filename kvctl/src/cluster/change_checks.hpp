@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/cluster_view.hpp"
-#include "support/change_steps.hpp"
+#include "diagnosis/change_steps.hpp"
 
 namespace kvhost::kvctl {
 

@@ -7,12 +7,12 @@
 #include "cluster/commands.hpp"
 #include "cluster/one_cluster.hpp"
 #include "cluster/replacement_plan.hpp"
+#include "diagnosis/change_steps.hpp"
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/time_text.hpp"
 #include "kvhost/transport_address.hpp"
 #include "shard/shard_access.hpp"
-#include "support/change_steps.hpp"
 
 namespace kvhost::kvctl {
 namespace {

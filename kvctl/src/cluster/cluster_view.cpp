@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "cluster/one_cluster.hpp"
+#include "diagnosis/findings.hpp"
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/transport_address.hpp"
-#include "support/findings.hpp"
 
 namespace kvhost::kvctl {
 

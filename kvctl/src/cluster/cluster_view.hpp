@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "diagnosis/node_status.hpp"
 #include "invocation.hpp"
-#include "support/node_status.hpp"
 
 namespace kvhost::kvctl {
 

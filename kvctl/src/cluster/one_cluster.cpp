@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "support/cluster_findings.hpp"
+#include "diagnosis/cluster_findings.hpp"
 
 namespace kvhost::kvctl {
 namespace {

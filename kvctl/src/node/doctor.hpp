@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/cluster_view.hpp"
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 namespace kvhost::kvctl {
 

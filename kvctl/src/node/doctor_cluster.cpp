@@ -2,10 +2,10 @@
 #include <set>
 
 #include "cluster/one_cluster.hpp"
+#include "diagnosis/cluster_findings.hpp"
+#include "diagnosis/newest_data.hpp"
 #include "node/doctor.hpp"
 #include "shard/shard_access.hpp"
-#include "support/cluster_findings.hpp"
-#include "support/newest_data.hpp"
 
 namespace kvhost::kvctl {
 namespace {

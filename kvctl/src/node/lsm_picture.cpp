@@ -4,8 +4,8 @@
 #include <map>
 #include <vector>
 
+#include "diagnosis/node_stats.hpp"
 #include "kvhost/size_text.hpp"
-#include "support/node_stats.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {

@@ -5,10 +5,10 @@
 #include <cmath>
 #include <cstdio>
 
+#include "diagnosis/findings.hpp"
 #include "json_path.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/time_text.hpp"
-#include "support/findings.hpp"
 
 namespace kvhost::kvctl {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "support/node_stats.hpp"
+#include "diagnosis/node_stats.hpp"
 
 namespace kvhost::kvctl {
 

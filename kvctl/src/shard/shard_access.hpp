@@ -3,8 +3,8 @@
 // Threads:   one for each client.
 #pragma once
 
+#include "diagnosis/node_parts.hpp"
 #include "invocation.hpp"
-#include "support/node_parts.hpp"
 
 namespace kvhost::kvctl {
 

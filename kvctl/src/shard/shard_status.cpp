@@ -1,12 +1,12 @@
 // shard status: the map, with what each shard says about itself.
 #include <future>
 
+#include "diagnosis/shard_json.hpp"
 #include "json_path.hpp"
 #include "kvhost/shell_text.hpp"
 #include "kvhost/size_text.hpp"
 #include "shard/commands.hpp"
 #include "shard/shard_access.hpp"
-#include "support/shard_json.hpp"
 
 namespace kvhost::kvctl {
 namespace {

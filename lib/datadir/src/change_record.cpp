@@ -4,9 +4,9 @@
 #include <array>
 #include <string_view>
 
+#include "diagnosis/json_path.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/engine/clock.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

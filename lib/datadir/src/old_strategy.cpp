@@ -2,12 +2,12 @@
 
 #include <utility>
 
+#include "diagnosis/json_path.hpp"
+#include "diagnosis/json_struct.hpp"
 #include "kvhost/datadir/change_record.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "kvhost/engine/state_directory.hpp"
-#include "support/json_path.hpp"
-#include "support/json_struct.hpp"
 
 namespace kvhost::host {
 namespace {

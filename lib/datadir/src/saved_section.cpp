@@ -5,11 +5,11 @@
 #include <memory>
 #include <utility>
 
+#include "diagnosis/json_path.hpp"
 #include "kvhost/datadir/change_record.hpp"
 #include "kvhost/datadir/peer_probe.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "request/pending_call.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -4,7 +4,7 @@
 #include <boost/json/value.hpp>
 #include <utility>
 
-#include "support/disk_findings.hpp"
+#include "diagnosis/disk_findings.hpp"
 
 namespace kvhost::host {
 namespace {

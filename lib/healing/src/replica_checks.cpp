@@ -1,8 +1,8 @@
 #include "kvhost/healing/replica_checks.hpp"
 
+#include "diagnosis/disk_findings.hpp"
 #include "replica/replica_monitor.hpp"
 #include "request/pending_call.hpp"
-#include "support/disk_findings.hpp"
 
 namespace kvhost::host {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "diagnosis/released_strategies.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/tls/certificates.hpp"
 #include "kvhost/tls/verification.hpp"
-#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -125,7 +125,7 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
 TEST_CASE("bans: no code outside a strategy knows it by its name") {
   enforce({R"re("(raft|leader-follower)")re",
            {R"(ordering.name() == "raft")", R"(kOwn = {"wal", "leader-follower"};)"},
-           {{"lib/support/include/support/released_strategies.hpp",
+           {{"lib/diagnosis/include/diagnosis/released_strategies.hpp",
              "released plugins and nodes declare no traits of ABI 1.3"}},
            "plugins/replication"},
           "decide by the strategy's traits or its view");

@@ -27,26 +27,32 @@ const std::vector<Layer>& layers() {
   static const std::string sdk = "sdk/include";
   static const std::string core = "core/include";
   static const std::string support = "lib/support/include";
+  static const std::string diagnosis = "lib/diagnosis/include";
   static const std::string tls = "lib/tls/include";
+  static const std::string store = "lib/store/src";
+  static const std::string datadir = "lib/datadir/include";
+  static const std::string net = "lib/net/include";
   static const std::vector<Layer> list = {
       {"sdk", {}, {"boost/", "openssl/"}},
       {"core", {sdk}, {"boost/", "openssl/"}},
-      {"lib/support", {sdk}, {"openssl/"}},
-      {"lib/store", {sdk, support, core}, {"boost/asio", "openssl/"}},
-      {"lib/datadir", {sdk, support, core, "lib/store/src"}, {"boost/asio", "openssl/"}},
-      {"lib/healing", {sdk, support, core, "lib/store/src", "lib/datadir/include"}, {"boost/asio", "openssl/"}},
+      {"lib/support", {sdk}, {"boost/", "openssl/"}},
+      {"lib/diagnosis", {sdk, support}, {"boost/asio", "openssl/"}},
+      {"lib/store", {sdk, support, diagnosis, core}, {"boost/asio", "openssl/"}},
+      {"lib/datadir", {sdk, support, diagnosis, core, store}, {"boost/asio", "openssl/"}},
+      {"lib/healing", {sdk, support, diagnosis, core, store, datadir}, {"boost/asio", "openssl/"}},
       {"lib/tls", {sdk}, {"boost/"}},
       {"lib/net", {sdk, support, tls}, {"openssl/"}},
-      {"host",
-       {sdk, support, core, tls, "lib/store/src", "lib/net/include", "lib/security/include", "lib/datadir/include", "lib/healing/include"},
-       {"openssl/"}},
       {"lib/security",
-       {sdk, support, core, tls, "lib/store/src", "lib/net/include", "plugins/auth/static"},
+       {sdk, support, diagnosis, core, tls, store, net, "plugins/auth/static"},
+       {"openssl/"}},
+      {"host",
+       {sdk, support, diagnosis, core, tls, store, net, datadir, "lib/security/include",
+        "lib/healing/include"},
        {"openssl/"}},
       {"client", {sdk, support, tls}, {"openssl/"}},
       {"kvctl/templates", {sdk}, {}},
       {"kvctl",
-       {sdk, "sdk/conformance", support, core, "host/include", "lib/net/include", "client/include", tls,
+       {sdk, "sdk/conformance", support, diagnosis, core, "host/include", net, "client/include", tls,
         "plugins/auth/static", "plugins/services/backup/remote", "plugins/transport-http/document"},
        {"openssl/"}},
       // The microbenchmarks measure private classes.

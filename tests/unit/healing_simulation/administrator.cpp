@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
+#include "diagnosis/cluster_findings.hpp"
+#include "diagnosis/newest_data.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
-#include "support/cluster_findings.hpp"
-#include "support/newest_data.hpp"
 #include "unit/healing_simulation/process.hpp"
 
 namespace kvhost::simulation {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "diagnosis/node_status.hpp"
 #include "kvhost/healing/disk_monitor.hpp"
-#include "support/node_status.hpp"
 #include "unit/healing_simulation/strategy.hpp"
 
 namespace kvhost::simulation {

@@ -1,3 +1,3 @@
 if(TARGET kvhost_support)
-  kvhost_add_test(test_support FOLDERS . LIBRARIES kvhost::support kvhost_findings)
+  kvhost_add_test(test_support FOLDERS . LIBRARIES kvhost::support)
 endif()

@@ -19,10 +19,10 @@
 #include "admin/settle_command.hpp"
 #include "admin/track_command.hpp"
 #include "admin/users_commands.hpp"
+#include "diagnosis/json_path.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -7,10 +7,10 @@
 #include "admin/admin_parts.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
+#include "diagnosis/json_path.hpp"
 #include "kvhost/engine/version_skip.hpp"
 #include "replica/skip_entry.hpp"
 #include "request/waiting_write.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -5,9 +5,9 @@
 
 #include <boost/json.hpp>
 
+#include "diagnosis/node_stats.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "request/store_counters.hpp"
-#include "support/node_stats.hpp"
 
 namespace kvhost::host {
 

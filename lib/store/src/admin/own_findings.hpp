@@ -3,7 +3,7 @@
 // Threads:   any.
 #pragma once
 
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 namespace kvhost::host {
 

@@ -6,11 +6,11 @@
 
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
+#include "diagnosis/change_steps.hpp"
 #include "kvhost/byte_reader.hpp"
 #include "kvhost/byte_writer.hpp"
 #include "replica/seal.hpp"
 #include "request/waiting_write.hpp"
-#include "support/change_steps.hpp"
 
 namespace kvhost::host {
 namespace {

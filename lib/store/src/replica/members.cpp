@@ -4,12 +4,12 @@
 #include <boost/json.hpp>
 #include <functional>
 
+#include "diagnosis/json_path.hpp"
 #include "kvhost/engine/write_batch.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/transport_address.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/request_checks.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -12,11 +12,11 @@
 #include <string_view>
 #include <vector>
 
+#include "diagnosis/disk_health.hpp"
+#include "diagnosis/filter_summary.hpp"
+#include "diagnosis/plugin_trouble.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/result.hpp"
-#include "support/disk_health.hpp"
-#include "support/filter_summary.hpp"
-#include "support/plugin_trouble.hpp"
 #include "support/reply_account.hpp"
 
 namespace kvhost::host {

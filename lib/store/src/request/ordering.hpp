@@ -11,12 +11,12 @@
 #include <string_view>
 #include <utility>
 
+#include "diagnosis/cluster_view.hpp"
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/state_digest.hpp"
 #include "kvhost/engine/write_batch.hpp"
 #include "kvhost/result.hpp"
 #include "request/write_outcome.hpp"
-#include "support/cluster_view.hpp"
 
 namespace kvhost::host {
 

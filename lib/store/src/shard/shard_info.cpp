@@ -1,6 +1,6 @@
 #include "shard/shard_info.hpp"
 
-#include "support/shard_json.hpp"
+#include "diagnosis/shard_json.hpp"
 
 namespace kvhost::host {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "diagnosis/change_steps.hpp"
+#include "diagnosis/cluster_view.hpp"
 #include "kvhost/result.hpp"
-#include "support/change_steps.hpp"
-#include "support/cluster_view.hpp"
 
 namespace kvhost::host {
 

@@ -14,10 +14,10 @@
 #include <string_view>
 #include <vector>
 
+#include "diagnosis/change_steps.hpp"
 #include "kvhost/datadir/change_record.hpp"
 #include "kvhost/datadir/saved_section.hpp"
 #include "kvhost/engine/logger.hpp"
-#include "support/change_steps.hpp"
 
 namespace kvhost::host {
 

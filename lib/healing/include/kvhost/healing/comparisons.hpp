@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "diagnosis/cluster_view.hpp"
 #include "kvhost/healing/health_report.hpp"
-#include "support/cluster_view.hpp"
 
 namespace kvhost::host {
 

@@ -14,12 +14,12 @@
 #include <string_view>
 #include <vector>
 
+#include "diagnosis/disk_health.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/arbiter.hpp"
 #include "kvhost/healing/backoff.hpp"
 #include "kvhost/healing/report_board.hpp"
 #include "request/ordering.hpp"
-#include "support/disk_health.hpp"
 
 namespace kvhost::host {
 

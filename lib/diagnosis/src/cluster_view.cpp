@@ -1,12 +1,12 @@
-#include "support/cluster_view.hpp"
+#include "diagnosis/cluster_view.hpp"
 
 #include <algorithm>
 #include <array>
 
+#include "diagnosis/json_path.hpp"
+#include "diagnosis/node_status.hpp"
+#include "diagnosis/released_strategies.hpp"
 #include "kvhost/detail/released_errors.hpp"
-#include "support/json_path.hpp"
-#include "support/node_status.hpp"
-#include "support/released_strategies.hpp"
 
 namespace kvhost::support {
 namespace {

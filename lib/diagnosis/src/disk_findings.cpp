@@ -1,9 +1,9 @@
-#include "support/disk_findings.hpp"
+#include "diagnosis/disk_findings.hpp"
 
 #include <algorithm>
 
+#include "diagnosis/cluster_findings.hpp"
 #include "kvhost/shell_text.hpp"
-#include "support/cluster_findings.hpp"
 
 namespace kvhost::support {
 namespace {

@@ -3,7 +3,7 @@
 // Threads:   values.
 #pragma once
 
-#include "support/json_struct.hpp"
+#include "diagnosis/json_struct.hpp"
 
 namespace kvhost::support {
 

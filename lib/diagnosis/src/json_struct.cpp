@@ -1,13 +1,13 @@
-#include "support/json_struct.hpp"
+#include "diagnosis/json_struct.hpp"
 
 #include <boost/describe/members.hpp>
 #include <boost/mp11/algorithm.hpp>
 #include <type_traits>
 
-#include "support/change_steps.hpp"
-#include "support/json_path.hpp"
-#include "support/node_parts.hpp"
-#include "support/node_stats.hpp"
+#include "diagnosis/change_steps.hpp"
+#include "diagnosis/json_path.hpp"
+#include "diagnosis/node_parts.hpp"
+#include "diagnosis/node_stats.hpp"
 
 namespace kvhost::support {
 namespace {

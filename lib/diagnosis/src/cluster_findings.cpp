@@ -1,8 +1,8 @@
-#include "support/cluster_findings.hpp"
+#include "diagnosis/cluster_findings.hpp"
 
 #include <algorithm>
 
-#include "support/disk_findings.hpp"
+#include "diagnosis/disk_findings.hpp"
 
 namespace kvhost::support {
 namespace {

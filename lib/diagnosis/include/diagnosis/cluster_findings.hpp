@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 namespace kvhost::support {
 

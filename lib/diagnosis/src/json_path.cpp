@@ -1,4 +1,4 @@
-#include "support/json_path.hpp"
+#include "diagnosis/json_path.hpp"
 
 namespace kvhost::support {
 

@@ -1,4 +1,4 @@
-#include "support/newest_data.hpp"
+#include "diagnosis/newest_data.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // The status as structs, from nodes of other releases and from strategies of other authors.
-#include "support/node_status.hpp"
+#include "diagnosis/node_status.hpp"
 
 #include <catch2/catch.hpp>
 

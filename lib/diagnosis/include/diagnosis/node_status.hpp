@@ -3,12 +3,12 @@
 // Threads:   values.
 #pragma once
 
+#include "diagnosis/cluster_view.hpp"
+#include "diagnosis/disk_health.hpp"
+#include "diagnosis/filter_summary.hpp"
+#include "diagnosis/json_struct.hpp"
+#include "diagnosis/plugin_trouble.hpp"
 #include "kvhost/abi/replication.h"
-#include "support/cluster_view.hpp"
-#include "support/disk_health.hpp"
-#include "support/filter_summary.hpp"
-#include "support/json_struct.hpp"
-#include "support/plugin_trouble.hpp"
 
 namespace kvhost::support {
 

@@ -1,12 +1,12 @@
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 #include <algorithm>
 #include <cmath>
 
+#include "diagnosis/cluster_findings.hpp"
+#include "diagnosis/disk_findings.hpp"
+#include "diagnosis/json_path.hpp"
 #include "kvhost/size_text.hpp"
-#include "support/cluster_findings.hpp"
-#include "support/disk_findings.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::support {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "support/node_parts.hpp"
-#include "support/node_stats.hpp"
+#include "diagnosis/node_parts.hpp"
+#include "diagnosis/node_stats.hpp"
 
 namespace kvhost::support {
 

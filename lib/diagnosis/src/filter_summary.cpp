@@ -1,4 +1,4 @@
-#include "support/filter_summary.hpp"
+#include "diagnosis/filter_summary.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 // Threads:   values.
 #pragma once
 
-#include "support/node_status.hpp"
+#include "diagnosis/node_status.hpp"
 
 namespace kvhost::support {
 

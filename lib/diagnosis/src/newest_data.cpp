@@ -1,12 +1,12 @@
-#include "support/newest_data.hpp"
+#include "diagnosis/newest_data.hpp"
 
 #include <algorithm>
 #include <set>
 #include <tuple>
 
+#include "diagnosis/cluster_findings.hpp"
+#include "diagnosis/disk_findings.hpp"
 #include "kvhost/shell_text.hpp"
-#include "support/cluster_findings.hpp"
-#include "support/disk_findings.hpp"
 
 namespace kvhost::support {
 namespace {

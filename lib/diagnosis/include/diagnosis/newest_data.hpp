@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 namespace kvhost::support {
 

@@ -8,7 +8,7 @@
 #include <array>
 #include <string_view>
 
-#include "support/json_struct.hpp"
+#include "diagnosis/json_struct.hpp"
 
 namespace kvhost::support {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "support/findings.hpp"
+#include "diagnosis/findings.hpp"
 
 namespace kvhost::support {
 

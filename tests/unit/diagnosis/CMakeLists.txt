@@ -1,0 +1,3 @@
+if(TARGET kvhost_findings)
+  kvhost_add_test(test_diagnosis FOLDERS . LIBRARIES kvhost::diagnosis)
+endif()
