@@ -11,7 +11,7 @@
 #include <sstream>
 #include <string>
 
-#include "support/checked_mutex.hpp"
+#include "kvhost/detail/mutex.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -70,8 +70,8 @@ ThreadState thread_state(pid_t thread) {
 }
 
 std::optional<StackFacts> sample_stack(pid_t thread) {
-  static support::CheckedMutex mutex;
-  const support::CheckedLock lock(mutex);
+  static detail::Mutex mutex;
+  const detail::MutexLock lock(mutex);
   if (wanted_thread == kSampling) return std::nullopt;  // An earlier walk has not ended.
   struct sigaction action {};
   action.sa_sigaction = &take_sample;

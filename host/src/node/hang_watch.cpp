@@ -86,7 +86,7 @@ void HangWatch::look(bool is_on_time) {
   }
   // troubles() shows only the first hang of a component.
   std::ranges::stable_sort(hangs, {}, &Hang::is_allowed);
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   hangs_ = std::move(hangs);
 }
 
@@ -172,14 +172,14 @@ std::optional<HangWatch::Hang> HangWatch::examine(
 
 std::vector<std::string> HangWatch::not_ready_reasons() const {
   std::vector<std::string> reasons;
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto first = std::ranges::find_if(hangs_, &Hang::ends_readiness);
   if (first != hangs_.end()) reasons.push_back(first->text);
   return reasons;
 }
 
 std::optional<std::string> HangWatch::liveness_failure() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto first = std::ranges::find_if(hangs_, &Hang::fails_liveness);
   return first == hangs_.end() ? std::nullopt : std::optional(first->text);
 }
@@ -187,7 +187,7 @@ std::optional<std::string> HangWatch::liveness_failure() const {
 std::vector<support::PluginTrouble> HangWatch::troubles() const {
   const auto owners = CallOwner::all();
   std::vector<support::PluginTrouble> found;
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   for (const auto& owner : owners) {
     const auto hang = std::ranges::find(hangs_, owner.get(), &Hang::owner);
     if (hang == hangs_.end() && owner->faults() == 0) continue;

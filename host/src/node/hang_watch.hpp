@@ -27,8 +27,8 @@
 
 #include "crash/thread_sample.hpp"
 #include "diagnosis/plugin_trouble.hpp"
+#include "kvhost/detail/mutex.hpp"
 #include "plugin/call_owner.hpp"
-#include "support/checked_mutex.hpp"
 #include "support/watched_call.hpp"
 
 namespace kvhost::host {
@@ -80,8 +80,8 @@ class HangWatch {
   std::map<pid_t, Duration> disk_waiters_;  // with their CPU times
   bool is_disk_stuck_ = false;
 
-  mutable support::CheckedMutex mutex_;
-  std::vector<Hang> hangs_ KVHOST_UNDER(mutex_);
+  mutable detail::Mutex mutex_;
+  std::vector<Hang> hangs_ KVHOST_GUARDED_BY(mutex_);
   std::jthread thread_;
 };
 

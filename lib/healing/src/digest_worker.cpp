@@ -16,7 +16,7 @@ DigestSlices slices_of(Result<engine::DigestScan> scan) {
 }
 
 void DigestWorker::begin(uint64_t index, uint64_t now_ms, DigestSlices slices) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   next_.emplace(Job{index, std::move(slices)});
   running_ = index;
   board_.update([&](HealthReport& own) {
@@ -26,13 +26,13 @@ void DigestWorker::begin(uint64_t index, uint64_t now_ms, DigestSlices slices) {
 }
 
 void DigestWorker::abandon(const std::string& why) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (running_ == 0) return;
   next_.emplace(Job{std::exchange(running_, 0), slices_of(Status(StatusCode::CANCELLED, why))});
 }
 
 bool DigestWorker::step() {
-  support::CheckedLock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   // Releasing a job may delete tables, so that happens outside the lock.
   std::optional<Job> ended = std::exchange(next_, std::nullopt);
   lock.unlock();

@@ -193,7 +193,7 @@ void DiskMonitor::publish(const ClusterHealth& cluster, std::string withdrawal_o
   next.is_withdrawn = cluster.own.is_withdrawn;
   const bool has_result =
       cluster.own.compared.index != 0 && !cluster.own.is_comparing && !cluster.own.has_left_out;
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   next.last_comparison_ms = has_result ? cluster.own.comparison_ms : found_.last_comparison_ms;
   next.damaged_directory = found_.damaged_directory;
   for (const std::string& id : next.refused_members) {
@@ -211,7 +211,7 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
   const std::string damaged = settings_.data_dir + "/" + kDamagedDirectory;
   const bool has_damaged = with_.files.exists(damaged).value_or(false);
   {
-    const support::CheckedLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     found_.damaged_directory = has_damaged ? damaged : "";
   }
   if (with_.strategy == nullptr) return;
@@ -234,7 +234,7 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
 }
 
 support::DiskHealth DiskMonitor::health() const {
-  support::CheckedLock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   support::DiskHealth health = found_;
   lock.unlock();
   health.hangs = does_log_hang();

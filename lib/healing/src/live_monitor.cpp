@@ -81,12 +81,12 @@ class EngineNode final : public MonitoredNode {
 std::jthread repeat_on_thread(const char* name, std::function<nanoseconds()> step) {
   return std::jthread([name, step = std::move(step)](const std::stop_token& stop) {
     ::pthread_setname_np(::pthread_self(), name);
-    support::CheckedMutex mutex;
+    detail::Mutex mutex;
     std::condition_variable_any stopping;
     while (!stop.stop_requested()) {
       nanoseconds pause = kIdlePause;
       detail::swallowed([&] { pause = step(); });
-      support::CheckedLock lock(mutex);
+      detail::MutexLock lock(mutex);
       stopping.wait_for(lock, stop, pause, [] { return false; });
     }
   });

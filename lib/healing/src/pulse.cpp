@@ -95,7 +95,7 @@ void Pulse::beat(const kvh_position& applied) {
         "this member withdraws from the cluster, because its data has differed from that of a "
         "majority in two comparisons. It keeps its data until you replace it");
   }
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (!written && failure_.empty()) {
     with_.log.log(engine::LogLevel::kWarning,
                   "cannot write the pulse, so the other members cannot notice a rollback of this "
@@ -106,7 +106,7 @@ void Pulse::beat(const kvh_position& applied) {
 }
 
 std::string Pulse::failure() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return failure_;
 }
 

@@ -23,7 +23,7 @@ constexpr int64_t kOfferLastsMs = 120'000;
 }  // namespace
 
 void Rebuilder::set_free_bytes(std::optional<uint64_t> bytes) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   free_bytes_ = bytes;
 }
 
@@ -44,7 +44,7 @@ void Rebuilder::look(const Arbiter& arbiter, const ClusterHealth& cluster,
     own.claims_turn = claimed_ms_.has_value();
     own.is_copying = attempt_ || (own.rejoin && facts.is_installing);
   });
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const std::string before = permit_.state.value_or(support::RebuildState()).obstacle;
   if (next.state && !next.state->obstacle.empty() && next.state->obstacle != before) {
     log_.log(engine::LogLevel::kWarning, "the rebuild waits, because " + next.state->obstacle);
@@ -59,7 +59,7 @@ support::RebuildState Rebuilder::advance(const Arbiter& arbiter, const ClusterHe
     attempt_.reset();
     backoff_.fail(now_ms);
   }
-  support::CheckedLock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   const std::optional<uint64_t> free_bytes = free_bytes_;
   lock.unlock();
   Verdict verdict = arbiter.rebuild(free_bytes.value_or(UINT64_MAX));
@@ -92,17 +92,17 @@ bool Rebuilder::has_failed(Attempt& attempt, const ReplicaFacts& facts, uint64_t
 }
 
 bool Rebuilder::has_turn() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return !permit_.sources.empty();
 }
 
 bool Rebuilder::may_copy_from(std::string_view id) const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return std::ranges::count(permit_.sources, id) != 0;
 }
 
 Status Rebuilder::admit(uint64_t index, uint64_t bytes) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   offered_bytes_ = bytes;
   offered_ms_ = node_.steady_ms();
   // A checkpoint beyond the log serves to catch up, for which there is no other way.
@@ -113,18 +113,18 @@ Status Rebuilder::admit(uint64_t index, uint64_t bytes) {
 }
 
 bool Rebuilder::is_offered_copy() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return offered_bytes_ != 0 && node_.steady_ms() - offered_ms_ < kOfferLastsMs;
 }
 
 std::string Rebuilder::copy_obstacle() const {
   if (!is_offered_copy()) return {};
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return space_obstacle(offered_bytes_, free_bytes_.value_or(UINT64_MAX));
 }
 
 std::optional<support::RebuildState> Rebuilder::state() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return permit_.state;
 }
 

@@ -39,7 +39,7 @@ uint64_t ticket_for(const std::string& id, const support::ClusterView& view) {
 }  // namespace
 
 void RejoinDesk::note_removal(const std::string& id) {
-  const support::CheckedLock lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   shared_->removals_ms[id] = node_.steady_ms();
 }
 
@@ -60,7 +60,7 @@ bool RejoinDesk::is_at_address(const support::ViewPeer& member, const PeerHealth
 
 void RejoinDesk::examine(const support::ClusterView& view, PeerReports& peers, bool is_dialing) {
   const int64_t now_ms = node_.steady_ms();
-  const support::CheckedLock lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   std::erase_if(shared_->removals_ms, [&](const auto& removal) {
     return now_ms - removal.second > kRemovalTakesMs && peer_named(view, removal.first) != nullptr;
   });
@@ -128,7 +128,7 @@ RejoinAnswer RejoinDesk::advance(const Arbiter& arbiter, const ClusterHealth& cl
 std::string RejoinDesk::change_members(const std::string& id, const PeerHealth& member,
                                        bool removes) {
   const int64_t now_ms = node_.steady_ms();
-  support::CheckedLock lock(shared_->mutex);
+  detail::MutexLock lock(shared_->mutex);
   if (shared_->is_in_flight) busy_ms_ = now_ms;
   if (const std::optional<Status> outcome = std::exchange(shared_->outcome, std::nullopt)) {
     failure_ = *outcome;
@@ -150,7 +150,7 @@ std::string RejoinDesk::change_members(const std::string& id, const PeerHealth& 
   ordering_.command(internal_call(monotonic_ns() + kChangePatienceNs), removes ? "remove" : "add",
                     boost::json::serialize(arguments),
                     [shared = shared_](const Result<std::string>& result) {
-                      const support::CheckedLock ended(shared->mutex);
+                      const detail::MutexLock ended(shared->mutex);
                       shared->is_in_flight = false;
                       shared->outcome = result.status();
                     });

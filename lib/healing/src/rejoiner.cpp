@@ -46,7 +46,7 @@ Rejoiner::Rejoiner(Parts parts, RejoinStart start)
 
 void Rejoiner::ask(const std::string& cause) {
   {
-    const support::CheckedLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (!cause_.empty()) return;
     cause_ = cause;
   }
@@ -78,7 +78,7 @@ void Rejoiner::look(const Ordering& ordering, const PeerReports& peers, uint64_t
     answer = &*found;
     awaited = "the leader " + id + (answer->is_agreed ? " has agreed" : " says: " + answer->text);
   }
-  support::CheckedLock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   const std::string cause = cause_;
   if (cause.empty() && !marker_) return;
   const bool has_changed = std::exchange(awaited_, awaited) != awaited;
@@ -113,7 +113,7 @@ void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* 
     if (answer != nullptr) notes.ticket = answer->ticket.value_or(kAnyTicket);
     if (has_joined) notes.ticket = 0;
   });
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (has_joined) {
     marker_.reset();
     with_.log.log(engine::LogLevel::kInfo, "this member has replaced itself");
@@ -128,18 +128,18 @@ void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* 
 
 void Rejoiner::stop(RejoinEnd end) {
   is_stopping_ = true;
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   // The operator's own stop prevails, and the marker then waits for the next start.
   if (with_.node.stop()) end_ = std::move(end);
 }
 
 bool Rejoiner::asks() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return !cause_.empty();
 }
 
 std::string Rejoiner::state() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (!cause_.empty()) {
     return "it waits to be replaced, and " + awaited_ + ". It cannot use its data: " + cause_;
   }
@@ -147,7 +147,7 @@ std::string Rejoiner::state() const {
 }
 
 RejoinEnd Rejoiner::end() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return end_;
 }
 

@@ -26,7 +26,7 @@ ReportBoard::ReportBoard(std::string node_id, uint64_t process) : node_id_(std::
 }
 
 HealthReport ReportBoard::own() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   HealthReport report = own_;
   report.cluster = memory_.cluster;
   report.is_withdrawn = memory_.is_withdrawn;
@@ -49,37 +49,37 @@ HealthReport ReportBoard::own() const {
 }
 
 void ReportBoard::update(const std::function<void(HealthReport&)>& change) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   change(own_);
 }
 
 PulseMemory ReportBoard::memory() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return memory_;
 }
 
 void ReportBoard::change_memory(const std::function<void(PulseMemory&)>& change) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   change(memory_);
 }
 
 HealingNotes ReportBoard::notes() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return notes_;
 }
 
 void ReportBoard::change_notes(const std::function<void(HealingNotes&)>& change) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   change(notes_);
 }
 
 bool ReportBoard::rejects_all() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return is_out();
 }
 
 void ReportBoard::distrust_own_data() {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   distrusts_own_data_ = true;
 }
 
@@ -91,7 +91,7 @@ Status ReportBoard::take(const Sender& sender, const boost::json::value* report)
     if (!decoded) return decoded.error().with_context(sender.id);
     static_cast<HealthReport&>(peer) = std::move(*decoded);
   }
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (is_late(sender, peer)) return {StatusCode::CONFLICT, sender.id + " has been replaced"};
   peers_.erase(sender.id);
   // An older release may replace its data directory without this node noticing.
@@ -188,7 +188,7 @@ Status ReportBoard::rejection(const std::string& id, const PeerHealth& peer) con
 }
 
 PeerReports ReportBoard::peers(int64_t now_ms) {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   std::erase_if(
       peers_, [&](const auto& peer) { return now_ms - peer.second.heard_ms > kHealthLifetimeMs; });
   std::erase_if(evidence_,
@@ -198,7 +198,7 @@ PeerReports ReportBoard::peers(int64_t now_ms) {
 
 PeerReports ReportBoard::members(int64_t now_ms) {
   PeerReports all = peers(now_ms);
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   std::erase_if(accepted_,
                 [&](const auto& one) { return now_ms - one.second.heard_ms > kReportIntervalMs; });
   for (auto& [id, last] : all) {

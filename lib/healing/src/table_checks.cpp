@@ -17,7 +17,7 @@ constexpr std::size_t kMostSuspects = 64;
 
 bool TableChecks::step() {
   const std::vector<std::string> paths = node_.take_corrupt_tables();
-  support::CheckedLock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   // A checkpoint or a backup has links to the tables under the same names.
   for (const std::string& path : paths) {
     if (suspects_.size() < kMostSuspects) suspects_.try_emplace(path.substr(path.rfind('/') + 1));
@@ -74,13 +74,13 @@ void TableChecks::conclude(const std::string& name, const std::string& path, con
 
 void TableChecks::installed() {
   const bool was_corrupt = !corrupt_table().empty();
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (was_corrupt) ++rebuilds_;
   suspects_.clear();
 }
 
 std::string TableChecks::corrupt_table() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   for (const auto& [name, suspect] : suspects_) {
     if (is_marked(suspect)) return suspect.marked_path;
   }
@@ -88,7 +88,7 @@ std::string TableChecks::corrupt_table() const {
 }
 
 uint64_t TableChecks::rebuilds() const {
-  const support::CheckedLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return rebuilds_;
 }
 

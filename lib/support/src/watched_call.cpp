@@ -4,20 +4,20 @@
 
 #include <algorithm>
 
-#include "support/checked_mutex.hpp"
+#include "kvhost/detail/mutex.hpp"
 
 namespace kvhost::support {
 
 // Keeps its thread in the list.
 struct WatchedCall::Listing {
   Listing() {
-    const CheckedLock lock(mutex);
+    const detail::MutexLock lock(mutex);
     stack().thread = ::gettid();
     stack().next = first;
     first = &stack();
   }
   ~Listing() {
-    const CheckedLock lock(mutex);
+    const detail::MutexLock lock(mutex);
     Stack** link = &first;
     while (*link != &stack()) link = &(*link)->next;
     *link = stack().next;
@@ -25,8 +25,8 @@ struct WatchedCall::Listing {
   Listing(const Listing&) = delete;
   Listing& operator=(const Listing&) = delete;
 
-  static inline CheckedMutex mutex;
-  static inline Stack* first KVHOST_UNDER(mutex) = nullptr;
+  static inline detail::Mutex mutex;
+  static inline Stack* first KVHOST_GUARDED_BY(mutex) = nullptr;
 };
 
 void WatchedCall::list_thread() noexcept { thread_local const Listing kListing; }
@@ -39,7 +39,7 @@ const void* WatchedCall::current_callee() noexcept {
 
 std::vector<ThreadCalls> open_calls() {
   std::vector<ThreadCalls> threads;
-  const CheckedLock lock(WatchedCall::Listing::mutex);
+  const detail::MutexLock lock(WatchedCall::Listing::mutex);
   for (const auto* stack = WatchedCall::Listing::first; stack != nullptr; stack = stack->next) {
     ThreadCalls found{stack->thread, {}};
     for (const WatchedCall::Frame& frame : stack->frames) {

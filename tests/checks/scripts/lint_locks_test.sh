@@ -2,9 +2,10 @@
 # Plants slips against the engine's lock annotations, and expects .ci/run to fail before the tests.
 #   lint_locks_test.sh SOURCE_DIR
 source "$(dirname "$0")/lint_checkout.sh"
-mkdir base
-cp "$1"/core/src/base/{mutex,thread_annotations}.hpp base/
-ls base/* >>.ci/lint-exempt
+mkdir -p base kvhost/detail
+cp "$1"/core/src/base/mutex.hpp base/
+cp "$1"/sdk/include/kvhost/detail/{mutex,thread_annotations}.hpp kvhost/detail/
+ls base/* kvhost/detail/* >>.ci/lint-exempt
 cat >core/pool.hpp <<'END'
 #pragma once
 #include "base/mutex.hpp"

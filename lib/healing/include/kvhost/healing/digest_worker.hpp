@@ -9,10 +9,10 @@
 #include <optional>
 #include <string>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/engine/digest_scan.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/report_board.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -40,9 +40,9 @@ class DigestWorker {
   ReportBoard& board_;
   engine::Logger& log_;
   std::optional<Job> job_;  // only for step()
-  support::CheckedMutex mutex_;
-  std::optional<Job> next_ KVHOST_UNDER(mutex_);
-  uint64_t running_ KVHOST_UNDER(mutex_) = 0;  // the index
+  detail::Mutex mutex_;
+  std::optional<Job> next_ KVHOST_GUARDED_BY(mutex_);
+  uint64_t running_ KVHOST_GUARDED_BY(mutex_) = 0;  // the index
 };
 
 }  // namespace kvhost::host

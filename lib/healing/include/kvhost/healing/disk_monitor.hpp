@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/healing/digest_worker.hpp"
 #include "kvhost/healing/handover.hpp"
 #include "kvhost/healing/pulse.hpp"
@@ -32,7 +33,6 @@
 #include "kvhost/healing/table_checks.hpp"
 #include "replica/replica_monitor.hpp"
 #include "request/node_view.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -117,8 +117,8 @@ class DiskMonitor final : public ReplicaMonitor {
   // The strategy has the duties of ABI 1.5.
   std::atomic<bool> is_log_opened_{false};
   std::atomic<bool> do_all_hang_{false};
-  mutable support::CheckedMutex mutex_;
-  support::DiskHealth found_ KVHOST_UNDER(mutex_);
+  mutable detail::Mutex mutex_;
+  support::DiskHealth found_ KVHOST_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvhost::host

@@ -9,10 +9,10 @@
 #include <memory>
 #include <string>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/monitored_node.hpp"
 #include "kvhost/healing/report_board.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -59,8 +59,8 @@ class Pulse {
   std::atomic<bool> must_withdraw_{false};
   std::atomic<bool> watches_log_{false};
   std::atomic<uint64_t> stored_ticket_{0};
-  mutable support::CheckedMutex mutex_;
-  std::string failure_ KVHOST_UNDER(mutex_);
+  mutable detail::Mutex mutex_;
+  std::string failure_ KVHOST_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvhost::host

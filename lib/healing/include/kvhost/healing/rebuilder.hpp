@@ -66,11 +66,11 @@ class Rebuilder {
   std::optional<int64_t> claimed_ms_;
   std::optional<Attempt> attempt_;
   Backoff backoff_{2'000, 300'000};
-  mutable support::CheckedMutex mutex_;
-  std::optional<uint64_t> free_bytes_ KVHOST_UNDER(mutex_);
-  uint64_t offered_bytes_ KVHOST_UNDER(mutex_) = 0;
-  int64_t offered_ms_ KVHOST_UNDER(mutex_) = 0;
-  Permit permit_ KVHOST_UNDER(mutex_);
+  mutable detail::Mutex mutex_;
+  std::optional<uint64_t> free_bytes_ KVHOST_GUARDED_BY(mutex_);
+  uint64_t offered_bytes_ KVHOST_GUARDED_BY(mutex_) = 0;
+  int64_t offered_ms_ KVHOST_GUARDED_BY(mutex_) = 0;
+  Permit permit_ KVHOST_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvhost::host

@@ -22,11 +22,11 @@
 #include <string>
 #include <vector>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/arbiter.hpp"
 #include "kvhost/healing/backoff.hpp"
 #include "request/ordering.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -45,10 +45,10 @@ class RejoinDesk {
 
  private:
   struct Shared {
-    support::CheckedMutex mutex;
-    bool is_in_flight KVHOST_UNDER(mutex) = false;
-    std::optional<Status> outcome KVHOST_UNDER(mutex);  // of the command, until it is noticed
-    std::map<std::string, int64_t> removals_ms KVHOST_UNDER(mutex);
+    detail::Mutex mutex;
+    bool is_in_flight KVHOST_GUARDED_BY(mutex) = false;
+    std::optional<Status> outcome KVHOST_GUARDED_BY(mutex);  // of the command, until it is noticed
+    std::map<std::string, int64_t> removals_ms KVHOST_GUARDED_BY(mutex);
   };
   // Where a member said it was while it was connected, and the address that the view had for it.
   struct Sighting {

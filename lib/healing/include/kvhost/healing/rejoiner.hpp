@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/monitored_node.hpp"
 #include "kvhost/healing/rejoin_files.hpp"
 #include "kvhost/healing/report_board.hpp"
 #include "request/ordering.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -84,11 +84,11 @@ class Rejoiner {
   const uint64_t old_cluster_;
   bool is_stopping_ = false;
   bool has_checked_files_ = false;
-  mutable support::CheckedMutex mutex_;
-  std::optional<RejoinMarker> marker_ KVHOST_UNDER(mutex_);
-  std::string cause_ KVHOST_UNDER(mutex_);
-  std::string awaited_ KVHOST_UNDER(mutex_);
-  RejoinEnd end_ KVHOST_UNDER(mutex_);
+  mutable detail::Mutex mutex_;
+  std::optional<RejoinMarker> marker_ KVHOST_GUARDED_BY(mutex_);
+  std::string cause_ KVHOST_GUARDED_BY(mutex_);
+  std::string awaited_ KVHOST_GUARDED_BY(mutex_);
+  RejoinEnd end_ KVHOST_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvhost::host

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <utility>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/healing/healing_file.hpp"
 #include "kvhost/healing/witness.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -55,29 +55,29 @@ class ReportBoard {
     bool is_refused = false;
   };
 
-  bool is_late(const Sender& sender, const HealthReport& report) KVHOST_HOLDING(mutex_);
-  bool is_rolled_back(const Sender& sender, const HealthReport& report) KVHOST_HOLDING(mutex_);
-  void note_evidence(const std::string& id, const PeerHealth& peer) KVHOST_HOLDING(mutex_);
-  bool proves_own_rollback(const HealthReport& report) const KVHOST_HOLDING(mutex_);
-  bool is_out() const KVHOST_HOLDING(mutex_) {
+  bool is_late(const Sender& sender, const HealthReport& report) KVHOST_REQUIRES(mutex_);
+  bool is_rolled_back(const Sender& sender, const HealthReport& report) KVHOST_REQUIRES(mutex_);
+  void note_evidence(const std::string& id, const PeerHealth& peer) KVHOST_REQUIRES(mutex_);
+  bool proves_own_rollback(const HealthReport& report) const KVHOST_REQUIRES(mutex_);
+  bool is_out() const KVHOST_REQUIRES(mutex_) {
     return distrusts_own_data_ || memory_.is_withdrawn || notes_.has_stopped;
   }
-  Status rejection(const std::string& id, const PeerHealth& peer) const KVHOST_HOLDING(mutex_);
+  Status rejection(const std::string& id, const PeerHealth& peer) const KVHOST_REQUIRES(mutex_);
 
   const std::string node_id_;
-  mutable support::CheckedMutex mutex_;
-  HealthReport own_ KVHOST_UNDER(mutex_);
-  PulseMemory memory_ KVHOST_UNDER(mutex_);
-  HealingNotes notes_ KVHOST_UNDER(mutex_);
-  Witness witness_ KVHOST_UNDER(mutex_);
-  PeerReports peers_ KVHOST_UNDER(mutex_);
-  PeerReports accepted_ KVHOST_UNDER(mutex_);
-  std::map<uint64_t, Lack> evidence_ KVHOST_UNDER(mutex_);  // by process
+  mutable detail::Mutex mutex_;
+  HealthReport own_ KVHOST_GUARDED_BY(mutex_);
+  PulseMemory memory_ KVHOST_GUARDED_BY(mutex_);
+  HealingNotes notes_ KVHOST_GUARDED_BY(mutex_);
+  Witness witness_ KVHOST_GUARDED_BY(mutex_);
+  PeerReports peers_ KVHOST_GUARDED_BY(mutex_);
+  PeerReports accepted_ KVHOST_GUARDED_BY(mutex_);
+  std::map<uint64_t, Lack> evidence_ KVHOST_GUARDED_BY(mutex_);  // by process
   // By directory: the process and the time of its last report as a member's current one.
-  std::map<uint64_t, std::pair<uint64_t, int64_t>> last_heard_ KVHOST_UNDER(mutex_);
+  std::map<uint64_t, std::pair<uint64_t, int64_t>> last_heard_ KVHOST_GUARDED_BY(mutex_);
   // The last process of each member that has answered at its address.
-  std::map<std::string, uint64_t> answered_ KVHOST_UNDER(mutex_);
-  bool distrusts_own_data_ KVHOST_UNDER(mutex_) = false;
+  std::map<std::string, uint64_t> answered_ KVHOST_GUARDED_BY(mutex_);
+  bool distrusts_own_data_ KVHOST_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvhost::host

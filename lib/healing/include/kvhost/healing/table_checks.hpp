@@ -14,11 +14,11 @@
 #include <optional>
 #include <string>
 
+#include "kvhost/detail/mutex.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/healing/backoff.hpp"
 #include "kvhost/healing/monitored_node.hpp"
-#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -46,17 +46,17 @@ class TableChecks {
     Backoff backoff{15'000, 600'000};
   };
   bool is_marked(const Suspect& suspect) const;
-  std::string next_to_read() KVHOST_HOLDING(mutex_);
+  std::string next_to_read() KVHOST_REQUIRES(mutex_);
   void conclude(const std::string& name, const std::string& path, const Status& read)
-      KVHOST_HOLDING(mutex_);
+      KVHOST_REQUIRES(mutex_);
 
   engine::FileSystem& files_;
   const std::string data_dir_;
   MonitoredNode& node_;
   engine::Logger& log_;
-  mutable support::CheckedMutex mutex_;
-  std::map<std::string, Suspect> suspects_ KVHOST_UNDER(mutex_);  // by the name of the file
-  uint64_t rebuilds_ KVHOST_UNDER(mutex_) = 0;
+  mutable detail::Mutex mutex_;
+  std::map<std::string, Suspect> suspects_ KVHOST_GUARDED_BY(mutex_);  // by the name of the file
+  uint64_t rebuilds_ KVHOST_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kvhost::host
