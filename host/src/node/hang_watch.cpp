@@ -1,10 +1,7 @@
 #include "node/hang_watch.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <condition_variable>
-#include <mutex>
+#include <utility>
 
 #include "adapters/authenticator_adapter.hpp"
 #include "adapters/replication_adapter.hpp"
@@ -14,6 +11,7 @@
 #include "kvhost/engine/disk_faults.hpp"
 #include "node/service_manager.hpp"
 #include "request/pending_call.hpp"
+#include "support/periodic_thread.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -44,21 +42,14 @@ void log_hang(const CallOwner& owner, const support::CallSite& site, pid_t threa
 }  // namespace
 
 void HangWatch::start() {
-  thread_ = std::jthread([this](const std::stop_token& stop) {
-    ::pthread_setname_np(::pthread_self(), "kvhost-hangs");
-    ServiceWatchdog watchdog;
-    std::mutex mutex;
-    std::condition_variable_any wake;
-    std::unique_lock lock(mutex);
-    while (!stop.stop_requested()) {
-      const auto due = std::chrono::steady_clock::now() + kLookInterval;
-      if (wake.wait_until(lock, stop, due, [&] { return stop.stop_requested(); })) return;
-      detail::swallowed([&] {
-        look(std::chrono::steady_clock::now() < due + kLookInterval / 2);
-        watchdog.report(!liveness_failure());
-      });
-    }
-  });
+  using Clock = std::chrono::steady_clock;
+  auto step = [this, watchdog = ServiceWatchdog(), due = Clock::now() + kLookInterval]() mutable {
+    look(Clock::now() < due + kLookInterval / 2);
+    watchdog.report(!liveness_failure());
+    due = Clock::now() + kLookInterval;
+    return kLookInterval;
+  };
+  thread_ = support::repeat_on_thread("kvhost-hangs", kLookInterval, std::move(step));
 }
 
 void HangWatch::look(bool is_on_time) {

@@ -1,18 +1,18 @@
 #include "node/node_watch.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
 #include "kvhost/datadir/strategy_record.hpp"
-#include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/reserved_space.hpp"
 #include "node/levels.hpp"
+#include "support/periodic_thread.hpp"
 
 namespace kvhost::host {
 namespace {
+
+constexpr std::chrono::milliseconds kWatchInterval{200};
 
 bool is_disk_low(const WatchFindings& findings) {
   return findings.disk_free_bytes < std::min(findings.disk_size_bytes / 10, uint64_t{2} << 30);
@@ -32,23 +32,10 @@ NodeWatch::NodeWatch(Parts parts) : with_(std::move(parts)) {
     raise_standalone_level(with_.members, with_.log);
   }
   look();
-  thread_ = std::thread([this] {
-    ::pthread_setname_np(::pthread_self(), "kvhost-watch");
-    std::unique_lock lock(mutex_);
-    while (
-        !stopping_.wait_for(lock, std::chrono::milliseconds(200), [&] { return is_stopping_; })) {
-      detail::swallowed([this] { look(); });
-    }
+  thread_ = support::repeat_on_thread("kvhost-watch", kWatchInterval, [this] {
+    look();
+    return kWatchInterval;
   });
-}
-
-NodeWatch::~NodeWatch() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-  }
-  stopping_.notify_all();
-  thread_.join();
 }
 
 void NodeWatch::look() {

@@ -7,10 +7,8 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <list>
-#include <mutex>
 #include <string>
 #include <thread>
 
@@ -56,7 +54,6 @@ class NodeWatch {
   };
 
   explicit NodeWatch(Parts parts);
-  ~NodeWatch();
   NodeWatch(const NodeWatch&) = delete;
   NodeWatch& operator=(const NodeWatch&) = delete;
 
@@ -76,11 +73,7 @@ class NodeWatch {
   bool is_skewed_ = false;
   bool may_have_seed_marker_ = true;
   std::string with_other_limits_;
-
-  std::mutex mutex_;
-  std::condition_variable stopping_;
-  bool is_stopping_ = false;
-  std::thread thread_;
+  std::jthread thread_;
 };
 
 }  // namespace kvhost::host

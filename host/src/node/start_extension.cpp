@@ -1,11 +1,10 @@
 #include "node/start_extension.hpp"
 
-#include <condition_variable>
 #include <ctime>
-#include <mutex>
 #include <utility>
 
 #include "node/service_manager.hpp"
+#include "support/periodic_thread.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -29,15 +28,11 @@ StartExtension::StartExtension()
 StartExtension::StartExtension(std::chrono::milliseconds interval,
                                std::function<bool()> has_progressed, Notify notify) {
   notify(kExtendByFiveMinutes);
-  thread_ = std::jthread([interval, has_progressed = std::move(has_progressed),
-                          notify = std::move(notify)](const std::stop_token& stop) {
-    std::mutex mutex;
-    std::condition_variable_any wake;
-    std::unique_lock lock(mutex);
-    while (!wake.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); })) {
-      if (has_progressed()) notify(kExtendByFiveMinutes);
-    }
-  });
+  auto step = [interval, has_progressed = std::move(has_progressed), notify = std::move(notify)] {
+    if (has_progressed()) notify(kExtendByFiveMinutes);
+    return interval;
+  };
+  thread_ = support::repeat_on_thread("kvhost-start", interval, std::move(step));
 }
 
 }  // namespace kvhost::host

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/disk_faults.hpp"
 #include "kvhost/engine/reserved_space.hpp"
 #include "kvhost/size_text.hpp"
+#include "support/periodic_thread.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -77,21 +77,6 @@ class EngineNode final : public MonitoredNode {
   std::jthread scrubber_;
 };
 
-// `step` returns the pause before its next call.
-std::jthread repeat_on_thread(const char* name, std::function<nanoseconds()> step) {
-  return std::jthread([name, step = std::move(step)](const std::stop_token& stop) {
-    ::pthread_setname_np(::pthread_self(), name);
-    detail::Mutex mutex;
-    std::condition_variable_any stopping;
-    while (!stop.stop_requested()) {
-      nanoseconds pause = kIdlePause;
-      detail::swallowed([&] { pause = step(); });
-      detail::MutexLock lock(mutex);
-      stopping.wait_for(lock, stop, pause, [] { return false; });
-    }
-  });
-}
-
 nanoseconds read_slowly(DiskMonitor& monitor) {
   const auto began = std::chrono::steady_clock::now();
   if (!monitor.read_some()) return kIdlePause;
@@ -111,9 +96,10 @@ Result<std::unique_ptr<LiveMonitor>> LiveMonitor::open(Parts parts, DiskMonitor:
                     DiskMonitor::open({engine::posix_file_system(), *live->node_, ordering, log},
                                       std::move(settings), std::move(start)));
   DiskMonitor& monitor = *live->monitor_;
-  live->reads_ = repeat_on_thread("kvhost-compare", [&monitor] { return read_slowly(monitor); });
+  live->reads_ =
+      support::repeat_on_thread("kvhost-compare", {}, [&monitor] { return read_slowly(monitor); });
   if (ordering == nullptr) return live;
-  live->beats_ = repeat_on_thread("kvhost-pulse", [&monitor] {
+  live->beats_ = support::repeat_on_thread("kvhost-pulse", {}, [&monitor] {
     // On a full copy-on-write disk, the beats would use it up.
     engine::deny_reserve_to_thread();
     monitor.beat();
@@ -123,7 +109,7 @@ Result<std::unique_ptr<LiveMonitor>> LiveMonitor::open(Parts parts, DiskMonitor:
 }
 
 void LiveMonitor::start() {
-  looks_ = repeat_on_thread("kvhost-health", [this] {
+  looks_ = support::repeat_on_thread("kvhost-health", {}, [this] {
     monitor_->look();
     return DiskMonitor::kLookInterval;
   });
