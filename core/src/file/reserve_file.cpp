@@ -89,75 +89,120 @@ bool write_noise(int fd, uint64_t offset, uint64_t length) {
 
 }  // namespace
 
-// The reserves of the process. Its mutex also orders all changes of their sizes.
+// Makes the loans of the reserves that have one scope. Its mutex orders all changes of their sizes,
+// and may be held during a syncfs. Such a reserve is not destroyed while the mutex is held.
+class Lender {
+ public:
+  // Frees what `bytes` lack and `slack_bytes` more. A quota does not show in the free space.
+  bool lend(const std::string& path, uint64_t bytes, uint64_t slack_bytes, bool is_over_quota)
+      KVHOST_REQUIRES(mutex);
+
+  Mutex mutex;
+
+ private:
+  uint64_t unseen_bytes_ KVHOST_GUARDED_BY(mutex) = 0;
+  std::chrono::steady_clock::time_point next_loan_ KVHOST_GUARDED_BY(mutex);
+};
+
+// The reserves of the process. Its mutex is never held while a file changes or a disk syncs. A
+// thread that holds a Lender's mutex may take it.
 class Reserves {
  public:
+  struct Choice {
+    uint64_t size = 0;
+    const ReserveFile::Settings* settings = nullptr;  // valid under the lender's mutex
+    std::shared_ptr<Lender> lender;
+  };
+
   static Reserves& instance() {
     static Reserves* const reserves = std::make_unique<Reserves>().release();
     return *reserves;
   }
 
-  // Returns the size of the largest reserve that may serve `path`, and that reserve or null.
-  std::pair<uint64_t, const ReserveFile*> serving(const std::string& path, bool only_released) const
-      KVHOST_REQUIRES(mutex) {
-    std::pair<uint64_t, const ReserveFile*> best{0, nullptr};
-    for (const ReserveFile* const file : files) {
+  void add(ReserveFile& file) {
+    const MutexLock lock(mutex_);
+    const auto same = std::ranges::find_if(files_, [&](const ReserveFile* other) {
+      return other->settings_.scope == file.settings_.scope;
+    });
+    file.lender_ = same == files_.end() ? std::make_shared<Lender>() : (*same)->lender_;
+    files_.push_back(&file);
+  }
+  void remove(const ReserveFile& file) {
+    const MutexLock lock(mutex_);
+    std::erase(files_, &file);
+  }
+
+  // Returns the largest reserve that may serve `path`. It has no lender if there is none.
+  Choice serving(const std::string& path, bool only_released, const Lender* only_of = nullptr) {
+    const MutexLock lock(mutex_);
+    Choice best;
+    for (const ReserveFile* const file : files_) {
       const ReserveFile::Settings& settings = file->settings_;
+      if (only_of != nullptr && file->lender_.get() != only_of) continue;
       if (!file->is_released_ && (only_released || !settings.lends_while_claimed)) continue;
       if (path != settings.scope && !path.starts_with(settings.scope + "/")) continue;
       const uint64_t size = file->size();
-      if (size <= best.first) continue;
+      if (size <= best.size) continue;
       // A symbolic link or a mount point may lead to another disk.
-      if (shares_disk(path, settings.path)) best = {size, file};
+      if (shares_disk(path, settings.path)) best = {size, &settings, file->lender_};
     }
     return best;
   }
 
-  // Frees what `bytes` lack and `slack_bytes` more. A quota does not show in the free space.
-  bool lend(const std::string& path, uint64_t bytes, uint64_t slack_bytes, bool is_over_quota)
-      KVHOST_REQUIRES(mutex) {
-    const auto [size, file] = serving(path, /*only_released=*/false);
-    if (file == nullptr || std::chrono::steady_clock::now() < next_loan) return false;
-    const ReserveFile::Settings& settings = file->settings_;
-    if (bytes > 8 * kReservePiece) commit_freed_space(settings.scope);
-    const uint64_t free = is_over_quota ? 0 : unreserved_bytes(settings.scope);
-    const uint64_t lacking = bytes - std::min(bytes, free);
-    if (lacking > size) return false;
-    const uint64_t kept = size - std::min(size, lacking + slack_bytes);
-    const auto free_blocks = disk_of(settings.scope).f_bfree;
-    if (::truncate(settings.path.c_str(), static_cast<off_t>(kept - kept % kReservePiece)) != 0) {
-      return false;
-    }
-    commit_freed_space(settings.scope);
-    // Not even syncfs makes ZFS free the space sooner, so further loans would only drain the file.
-    const bool has_appeared = is_over_quota || disk_of(settings.scope).f_bfree > free_blocks;
-    unseen_bytes = has_appeared ? 0 : unseen_bytes + size - kept;
-    if (unseen_bytes > kMostUnseenBytes) {
-      unseen_bytes = 0;
-      next_loan = std::chrono::steady_clock::now() + kLongestFreeing;
-    }
-    return true;
+  // Keeps the reserves from taking back this much free space for a while.
+  void promise(uint64_t bytes) {
+    const MutexLock lock(mutex_);
+    const auto now = std::chrono::steady_clock::now();
+    if (bytes < promised_bytes_ && now < promised_until_) return;
+    promised_bytes_ = bytes;
+    promised_until_ = now + kLoanTime;
+  }
+  uint64_t promised_bytes(std::chrono::steady_clock::time_point now) {
+    const MutexLock lock(mutex_);
+    return now < promised_until_ ? promised_bytes_ : 0;
   }
 
-  Mutex mutex;
-  std::vector<const ReserveFile*> files KVHOST_GUARDED_BY(mutex);
-  uint64_t unseen_bytes KVHOST_GUARDED_BY(mutex) = 0;
-  std::chrono::steady_clock::time_point next_loan KVHOST_GUARDED_BY(mutex);
-  uint64_t promised_bytes KVHOST_GUARDED_BY(mutex) = 0;
-  std::chrono::steady_clock::time_point promised_until KVHOST_GUARDED_BY(mutex);
+ private:
+  Mutex mutex_;
+  std::vector<const ReserveFile*> files_ KVHOST_GUARDED_BY(mutex_);
+  uint64_t promised_bytes_ KVHOST_GUARDED_BY(mutex_) = 0;
+  std::chrono::steady_clock::time_point promised_until_ KVHOST_GUARDED_BY(mutex_);
 };
+
+bool Lender::lend(const std::string& path, uint64_t bytes, uint64_t slack_bytes,
+                  bool is_over_quota) {
+  const Reserves::Choice chosen = Reserves::instance().serving(path, /*only_released=*/false, this);
+  if (chosen.settings == nullptr || std::chrono::steady_clock::now() < next_loan_) return false;
+  const ReserveFile::Settings& settings = *chosen.settings;
+  const uint64_t size = chosen.size;
+  if (bytes > 8 * kReservePiece) commit_freed_space(settings.scope);
+  const uint64_t free = is_over_quota ? 0 : unreserved_bytes(settings.scope);
+  const uint64_t lacking = bytes - std::min(bytes, free);
+  if (lacking > size) return false;
+  const uint64_t kept = size - std::min(size, lacking + slack_bytes);
+  const auto free_blocks = disk_of(settings.scope).f_bfree;
+  if (::truncate(settings.path.c_str(), static_cast<off_t>(kept - kept % kReservePiece)) != 0) {
+    return false;
+  }
+  commit_freed_space(settings.scope);
+  // Not even syncfs makes ZFS free the space sooner, so further loans would only drain the file.
+  const bool has_appeared = is_over_quota || disk_of(settings.scope).f_bfree > free_blocks;
+  unseen_bytes_ = has_appeared ? 0 : unseen_bytes_ + size - kept;
+  if (unseen_bytes_ > kMostUnseenBytes) {
+    unseen_bytes_ = 0;
+    next_loan_ = std::chrono::steady_clock::now() + kLongestFreeing;
+  }
+  return true;
+}
 
 ReserveFile::ReserveFile(Settings settings) : settings_(std::move(settings)) {
   KVHOST_INVARIANT(settings_.path.starts_with(settings_.scope), "a reserve is outside its scope");
-  Reserves& reserves = Reserves::instance();
-  const MutexLock lock(reserves.mutex);
-  reserves.files.push_back(this);
+  Reserves::instance().add(*this);
 }
 
 ReserveFile::~ReserveFile() {
-  Reserves& reserves = Reserves::instance();
-  const MutexLock lock(reserves.mutex);
-  std::erase(reserves.files, this);
+  const MutexLock lock(lender_->mutex);
+  Reserves::instance().remove(*this);
 }
 
 uint64_t ReserveFile::size() const {
@@ -165,7 +210,7 @@ uint64_t ReserveFile::size() const {
 }
 
 bool ReserveFile::adopt() {
-  const MutexLock lock(Reserves::instance().mutex);
+  const MutexLock lock(lender_->mutex);
   // Copying a data directory, for example, leaves a file of holes.
   const uint64_t kept = allocated_bytes(settings_.path) < size() / 2 ? 0 : settings_.bytes;
   if (kept < size() && ::truncate(settings_.path.c_str(), static_cast<off_t>(kept)) != 0) {
@@ -190,10 +235,9 @@ void ReserveFile::top_up(uint64_t spared_bytes) {
     commit_freed_space(settings_.scope);
     next_commit_ = std::chrono::steady_clock::now() + kCommitInterval;
   }
-  Reserves& reserves = Reserves::instance();
-  MutexLock lock(reserves.mutex);
+  MutexLock lock(lender_->mutex);
   const uint64_t free = unreserved_bytes(settings_.scope);
-  if (now < reserves.promised_until) spared_bytes += reserves.promised_bytes;
+  spared_bytes += Reserves::instance().promised_bytes(now);
   if (free < spared_bytes + kReservePiece || is_whole()) return;
   const uint64_t most = size() + free - spared_bytes;
   lock.unlock();
@@ -205,7 +249,7 @@ Status ReserveFile::grow_to(uint64_t bytes) {
   const Descriptor fd = Descriptor::open(path, O_WRONLY | O_CREAT);
   if (!fd.is_open()) return posix_error(path, "open", errno);
   for (uint64_t end = size(); end < bytes;) {
-    const MutexLock lock(Reserves::instance().mutex);
+    const MutexLock lock(lender_->mutex);
     // A write has needed the space meanwhile.
     if (size() < end) return posix_error(path, "fallocate", ENOSPC);
     const uint64_t length = std::min(bytes - end, kReservePiece);
@@ -233,9 +277,7 @@ Status ReserveFile::grow_to(uint64_t bytes) {
 }
 
 uint64_t released_reserve_bytes(const std::string& path) {
-  Reserves& reserves = Reserves::instance();
-  const MutexLock lock(reserves.mutex);
-  return reserves.serving(path, /*only_released=*/true).first;
+  return Reserves::instance().serving(path, /*only_released=*/true).size;
 }
 
 bool lend_reserve(const std::string& path, uint64_t bytes, int failures) {
@@ -243,24 +285,28 @@ bool lend_reserve(const std::string& path, uint64_t bytes, int failures) {
   if ((error != ENOSPC && error != EDQUOT) || failures > kMostLoansPerCall || is_reserve_denied) {
     return false;
   }
-  Reserves& reserves = Reserves::instance();
-  const MutexLock lock(reserves.mutex);
-  // The file system needs some space of its own, and another program may have been faster.
-  const bool has_lent = reserves.lend(path, bytes, kReservePiece << failures >> 2, error == EDQUOT);
+  bool has_lent = false;
+  if (const auto lender = Reserves::instance().serving(path, /*only_released=*/false).lender) {
+    const MutexLock lock(lender->mutex);
+    // The file system needs some space of its own, and another program may have been faster.
+    has_lent = lender->lend(path, bytes, kReservePiece << failures >> 2, error == EDQUOT);
+  }
   errno = error;
   return has_lent;
 }
 
 uint64_t make_room(const std::string& path, uint64_t bytes) {
   Reserves& reserves = Reserves::instance();
-  const MutexLock lock(reserves.mutex);
-  if (unreserved_bytes(path) < bytes) reserves.lend(path, bytes, 0, /*is_over_quota=*/false);
-  const auto now = std::chrono::steady_clock::now();
-  if (bytes >= reserves.promised_bytes || now >= reserves.promised_until) {
-    reserves.promised_bytes = bytes;
-    reserves.promised_until = now + kLoanTime;
-  }
-  return unreserved_bytes(path) + reserves.serving(path, /*only_released=*/false).first;
+  const auto promise = [&] {
+    reserves.promise(bytes);
+    return unreserved_bytes(path) + reserves.serving(path, /*only_released=*/false).size;
+  };
+  const auto lender = reserves.serving(path, /*only_released=*/false).lender;
+  if (lender == nullptr) return promise();
+  // Under this lock, top_up() cannot see the freed space without the promise.
+  const MutexLock lock(lender->mutex);
+  if (unreserved_bytes(path) < bytes) lender->lend(path, bytes, 0, /*is_over_quota=*/false);
+  return promise();
 }
 
 void deny_reserve_to_thread() { is_reserve_denied = true; }

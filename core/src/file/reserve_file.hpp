@@ -12,11 +12,14 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "kvhost/status.hpp"
 
 namespace kvhost::engine {
+
+class Lender;
 
 class ReserveFile {
  public:
@@ -47,6 +50,7 @@ class ReserveFile {
   Status grow_to(uint64_t bytes);
 
   const Settings settings_;
+  std::shared_ptr<Lender> lender_;  // shared by the reserves of this scope
   std::atomic<bool> is_released_{true};
   bool must_write_ = false;  // fallocate allocates nothing here
   std::chrono::steady_clock::time_point next_commit_;
