@@ -2,11 +2,9 @@
 
 namespace kvhost::host {
 
-void DiskMetrics::collect(std::vector<MetricFamily>& out) {
-  const support::DiskHealth disk = health_();
+void collect_disk_metrics(const support::DiskHealth& disk, std::vector<MetricFamily>& out) {
   const auto add = [&out](MetricType type, const char* name, auto value, const char* help) {
-    out.push_back({name, help, type, {}, {}, {}});
-    out.back().add(static_cast<double>(value));
+    add_family(out, type, name, help).add(static_cast<double>(value));
   };
   constexpr MetricType kGauge = MetricType::kGauge;
   add(kGauge, "kvhost_disk_hanging", disk.hangs,

@@ -3,8 +3,6 @@
 // Threads:   any.
 #pragma once
 
-#include <functional>
-#include <utility>
 #include <vector>
 
 #include "diagnosis/disk_health.hpp"
@@ -12,13 +10,6 @@
 
 namespace kvhost::host {
 
-class DiskMetrics final : public MetricsSource {
- public:
-  explicit DiskMetrics(std::function<support::DiskHealth()> health) : health_(std::move(health)) {}
-  void collect(std::vector<MetricFamily>& out) override;
-
- private:
-  const std::function<support::DiskHealth()> health_;
-};
+void collect_disk_metrics(const support::DiskHealth& disk, std::vector<MetricFamily>& out);
 
 }  // namespace kvhost::host

@@ -42,6 +42,12 @@ struct MetricFamily {
   }
 };
 
+// The reference is valid until the next family is added.
+inline MetricFamily& add_family(std::vector<MetricFamily>& out, MetricType type, const char* name,
+                                const char* help, std::vector<std::string> labels = {}) {
+  return out.emplace_back(MetricFamily{name, help, type, std::move(labels), {}, {}});
+}
+
 // Tells families when it is asked, from counters kept elsewhere.
 class MetricsSource {
  public:

@@ -1,4 +1,5 @@
-// What changes a running node: SIGHUP, `plugin reload` and `compaction use`.
+#include "node/node_reload.hpp"
+
 #include <algorithm>
 #include <boost/json.hpp>
 
@@ -7,7 +8,6 @@
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
-#include "node/node.hpp"
 #include "plugin/plugin_library.hpp"
 
 namespace kvhost::host {
@@ -72,22 +72,11 @@ Status check_files_are_usable(const PluginRegistry& registry) {
 
 }  // namespace
 
-void Node::rescan_plugins() {
-  registry_ = PluginRegistry::scan(PluginRegistry::search_path(settings_.plugin_path));
-}
-
-// The option acts only at a start without data, so what counts is the file as it was last read.
-void Node::note_bootstrap(const NodeSettings& settings) {
-  if (replication_ == nullptr || replication_->plan.values.find("bootstrap") == nullptr) return;
-  const auto& options = settings.replication.options;
-  const ConfigValue* const bootstrap = options ? options->find("bootstrap") : nullptr;
-  found_.may_bootstrap = bootstrap == nullptr || bootstrap->text != "existing";
-}
-
 // Returns the settings that will be in force.
-NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
+NodeSettings Reloader::plan_reload(const NodeSettings& fresh, PartChanges& changes,
                                Diagnostics& diagnostics) {
   NodeSettings next = settings_;
+  Part* const strategy = membership_.strategy();
   for (const auto& section : host_sections()) {
     auto& kept = next.sections.find(section.name)->second;
     kept = changes.merge(section.options, kept, fresh.sections.find(section.name)->second,
@@ -115,11 +104,11 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
   if (fresh.replication.plugin != settings_.replication.plugin) {
     changes.needs_restart.emplace_back(
         "[replication] plugin (run `kvctl cluster change-strategy`)");
-  } else if (replication_ != nullptr) {
+  } else if (strategy != nullptr) {
     next.replication = fresh.replication;  // for the saved section
-    const PlannedComponent& plan = replication_->plan;
+    const PlannedComponent& plan = strategy->plan;
     const auto& options = fresh.replication.options;
-    changes.plan_options(*replication_,
+    changes.plan_options(*strategy,
                          validate_options(plan.component.options, options ? &*options : nullptr,
                                           plan.context, fresh.replication.place, diagnostics));
     if (has_changed_on_disk(plan.component)) {
@@ -130,7 +119,7 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
   replaceable.replication = {};
   replaceable.authenticators.clear();
   // A policy that an administrator has chosen stays, until the file names another one.
-  for (const Part* const policy : running_.of_kind(KVH_KIND_COMPACTION)) {
+  for (const Part* const policy : components_.running().of_kind(KVH_KIND_COMPACTION)) {
     if (fresh.compaction.plugin == settings_.compaction.plugin &&
         policy->plan.settings.plugin != settings_.compaction.plugin) {
       replaceable.compaction = policy->plan.settings;
@@ -147,7 +136,7 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
 }
 
 // Returns null after adding to the diagnostics.
-std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
+std::unique_ptr<SecurityState> Reloader::load_security(const NodeSettings& settings,
                                                    PartChanges& changes, Diagnostics& diagnostics) {
   const auto authenticators =
       plan_components(settings, settings.authenticators, registry_, diagnostics);
@@ -155,9 +144,10 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
   // The services' own errors are reported when the services are planned.
   Diagnostics ignored;
   const auto services = plan_components(settings, settings.services, registry_, ignored);
-  auto state = security_loader_.load(settings, authenticators,
-                                     replication_ ? &changes.options_of(*replication_) : nullptr,
-                                     services, diagnostics);
+  const Part* const strategy = membership_.strategy();
+  auto state = access_.loader().load(settings, authenticators,
+                                     strategy ? &changes.options_of(*strategy) : nullptr, services,
+                                     diagnostics);
   if (state == nullptr) return nullptr;
   if (const Status started = SecurityLoader::start(*state); !started) {
     diagnostics.add({}, started.message());
@@ -168,63 +158,47 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
   return state;
 }
 
-void Node::commit(PartChanges& changes) {
-  changes.commit();
-  chain_filters();
-  for (const Part* const part : running_.of_kind(KVH_KIND_COMPACTION)) {
-    if (std::exchange(engine_policy_, part->policy.get()) == part->policy.get()) continue;
-    const uint64_t faults = engine_->statistics().policy_faults;
-    engine_->set_policy(part->policy, part->plan.settings.plugin);
-    node_log_.info("the compaction policy is now " + part->plan.component.describe());
-    const std::lock_guard lock(pages_mutex_);
-    earlier_policy_faults_ = faults;
-  }
-  members_.set_transports(transports());
-  look_after_parts();
-  publish_pages();
+void Reloader::commit(PartChanges& changes) {
+  components_.commit(changes);
+  after_commit_();
+  components_.publish_pages();
 }
 
-Result<std::string> Node::reload() {
+Result<std::string> Reloader::reload() {
   Diagnostics diagnostics;
-  PartChanges changes(running_, factory_, node_log_);
-  rescan_plugins();
-  std::optional<NodeSettings> next = read_node_settings(request_, diagnostics);
-  if (next) note_bootstrap(*next);
+  PartChanges changes = components_.begin_changes();
+  std::optional<NodeSettings> next = read_node_settings(context_.request, diagnostics);
+  if (next) membership_.note_bootstrap(*next);
   const std::string configured = next ? next->replication.plugin : "";
   const bool has_new_path = next && next->plugin_path != settings_.plugin_path;
   if (next) next = plan_reload(*next, changes, diagnostics);
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
-  found_.has_last_reload_failed = security == nullptr || !changes.prepare(diagnostics);
-  if (found_.has_last_reload_failed) {
+  has_last_failed_ = security == nullptr || !changes.prepare(diagnostics);
+  if (has_last_failed_) {
     if (has_new_path) {
       diagnostics.add({},
                       "[node] plugin_path has changed, which takes effect only after a restart. "
                       "Until then, plugins in a new directory are not found.");
     }
-    security_.reopen_audit_file();
-    security_.audit(
-        {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
-    publish_pages();
+    access_.audit_reload(false, diagnostics.to_status().message());
+    components_.publish_pages();
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
     const std::string failure = "reloading the configuration failed; nothing was changed";
     node_log_.error(failure);
     return diagnostics.to_status().with_context(failure);
   }
-  {
-    const std::lock_guard lock(pages_mutex_);
-    configured_strategy_ =
-        configured != settings_.replication.plugin ? std::optional(configured) : std::nullopt;
-  }
-  security_.apply(std::move(security), facade_);
-  security_.audit({.event = "reload", .detail = joined(changes.applied)});
+  membership_.note_configured_strategy(
+      configured != settings_.replication.plugin ? std::optional(configured) : std::nullopt);
+  access_.apply(std::move(security));
+  access_.audit_reload(true, joined(changes.applied));
   settings_ = std::move(*next);
-  log_.set_level(settings_.log_level);
+  context_.log.set_level(settings_.log_level);
   commit(changes);
   for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
   std::string report = changes.applied.empty() ? "reloaded: no reloadable option has changed"
                                                : "reloaded: " + joined(changes.applied);
   node_log_.info(report);
-  report += warn_about_limited_users();
+  report += components_.warn_about_limited_users();
   if (changes.needs_restart.empty()) return report;
   const std::string pending =
       "these changes take effect only after a restart: " + joined(changes.needs_restart);
@@ -232,39 +206,39 @@ Result<std::string> Node::reload() {
   return report + "\n" + pending;
 }
 
-Result<std::string> Node::reload_plugins(std::string_view name) {
+Result<std::string> Reloader::reload_plugins(std::string_view name) {
   std::string answer;
-  KVHOST_TRY(control_.call([&]() -> Status {
+  KVHOST_TRY(context_.control.call([&]() -> Status {
     KVHOST_TRY_ASSIGN(answer, replace_changed_plugins(std::string(name)));
     return {};
   }));
   return answer;
 }
 
-Result<std::string> Node::replace_changed_plugins(const std::string& name) {
+Result<std::string> Reloader::replace_changed_plugins(const std::string& name) {
   Diagnostics diagnostics;
-  PartChanges changes(running_, factory_, node_log_);
-  rescan_plugins();
-  publish_pages();
+  PartChanges changes = components_.begin_changes();
+  components_.publish_pages();
   bool is_running = name.empty();
   const auto is_wanted = [&](const LoadedComponent& component) {
     const bool has_name = is_named(component.manifest, component.name, name);
     is_running = is_running || has_name;
     return has_name;
   };
-  for (Part* const part : running_.of_kind({})) {
+  for (Part* const part : components_.running().of_kind({})) {
     if (!is_wanted(part->plan.component)) continue;
     auto next = plan_component(settings_, part->plan.settings, registry_, diagnostics);
     if (next && next->component.descriptor != part->plan.component.descriptor) {
       changes.plan_swap(part, std::move(next));
     }
   }
-  if (replication_ != nullptr && is_wanted(replication_->plan.component) &&
-      has_changed_on_disk(replication_->plan.component)) {
-    changes.needs_restart.push_back("the new file of " + replication_->plan.component.name);
+  const Part* const strategy = membership_.strategy();
+  if (strategy != nullptr && is_wanted(strategy->plan.component) &&
+      has_changed_on_disk(strategy->plan.component)) {
+    changes.needs_restart.push_back("the new file of " + strategy->plan.component.name);
   }
   bool has_new_authenticator = false;
-  for (const ComponentInstance* const authenticator : security_loader_.authenticators()) {
+  for (const ComponentInstance* const authenticator : access_.loader().authenticators()) {
     if (!is_wanted(authenticator->component()) ||
         !has_changed_on_disk(authenticator->component())) {
       continue;
@@ -278,7 +252,7 @@ Result<std::string> Node::replace_changed_plugins(const std::string& name) {
     const Status failure(StatusCode::PLUGIN_INCOMPATIBLE,
                          "nothing was replaced, and the old code keeps running: " +
                              diagnostics.to_status().message());
-    publish_pages();
+    components_.publish_pages();
     node_log_.error(failure.message());
     return failure;
   }
@@ -287,28 +261,28 @@ Result<std::string> Node::replace_changed_plugins(const std::string& name) {
                   "restart the node to load " + joined(changes.needs_restart));
   }
   if (name.empty() && changes.applied.empty()) KVHOST_TRY(check_files_are_usable(registry_));
-  if (security != nullptr) security_.apply(std::move(security), facade_);
+  if (security != nullptr) access_.apply(std::move(security));
   commit(changes);
   if (!changes.applied.empty()) node_log_.info("reloaded: " + joined(changes.applied));
   return boost::json::serialize(
       boost::json::object{{"changes", boost::json::value_from(changes.applied)},
                           {"needs_restart", boost::json::value_from(changes.needs_restart)},
-                          {"node", node_id_}});
+                          {"node", context_.id}});
 }
 
-Status Node::use_compaction(std::string_view name, std::string_view options) {
-  return control_.call([this, name = std::string(name), options = std::string(options)] {
+Status Reloader::use_compaction(std::string_view name, std::string_view options) {
+  return context_.control.call([this, name = std::string(name), options = std::string(options)] {
     return switch_compaction(name, options);
   });
 }
 
 // The operator may have edited the file without a reload, so it is read again.
-bool Node::is_policy_configured() {
+bool Reloader::is_policy_configured() {
   bool is_same = false;
-  static_cast<void>(control_.call([&] {
+  static_cast<void>(context_.control.call([&] {
     Diagnostics diagnostics;
-    const std::optional<NodeSettings> file = read_node_settings(request_, diagnostics);
-    for (const Part* const policy : running_.of_kind(KVH_KIND_COMPACTION)) {
+    const std::optional<NodeSettings> file = read_node_settings(context_.request, diagnostics);
+    for (const Part* const policy : components_.running().of_kind(KVH_KIND_COMPACTION)) {
       const PlannedComponent& plan = policy->plan;
       if (!file || !is_named(plan.component.manifest, plan.component.name, file->compaction.plugin))
         continue;
@@ -323,7 +297,7 @@ bool Node::is_policy_configured() {
   return is_same;
 }
 
-Status Node::switch_compaction(const std::string& name, const std::string& options) {
+Status Reloader::switch_compaction(const std::string& name, const std::string& options) {
   ComponentSettings chosen;
   chosen.section = "[compaction]";
   chosen.plugin = name;
@@ -335,15 +309,13 @@ Status Node::switch_compaction(const std::string& name, const std::string& optio
     chosen.options_place = chosen.options->place;
   }
   Diagnostics diagnostics;
-  PartChanges changes(running_, factory_, node_log_);
-  rescan_plugins();
+  PartChanges changes = components_.begin_changes();
   auto planned = plan_component(settings_, chosen, registry_, diagnostics);
-  publish_pages();
+  components_.publish_pages();
   if (!diagnostics.empty()) {
     return {StatusCode::INVALID_ARGUMENT, diagnostics.to_status().message()};
   }
-  const std::vector<Part*> current = running_.of_kind(KVH_KIND_COMPACTION);
-  changes.plan_swap(current.empty() ? nullptr : current.front(), std::move(planned));
+  changes.plan_swap(components_.policy(), std::move(planned));
   KVHOST_TRY(changes.prepare(diagnostics));
   commit(changes);
   return {};

@@ -1,4 +1,4 @@
-// Describes the services of a node and runs their commands, as NodeView::call_service().
+// Describes the services of a node and runs their commands, as ComponentsView::call_service().
 //
 // Threads:   any; it blocks while the command runs.
 // Errors:    UNKNOWN_ROUTE lists the services or commands that exist. INVALID_ARGUMENT names the

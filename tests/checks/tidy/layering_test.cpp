@@ -193,7 +193,7 @@ TEST_CASE("layering: other libraries include only these headers of the store") {
       "access/access_policy.hpp",   "admin/backup_sources.hpp",       "admin/command_arguments.hpp",
       "entry/store_facade.hpp",     "idempotency/request_record.hpp", "replica/members.hpp",
       "replica/proposal_gate.hpp",  "replica/state_machine.hpp",      "request/activity_count.hpp",
-      "request/filter_chain.hpp",   "request/node_view.hpp",          "request/ordering.hpp",
+      "request/filter_chain.hpp",   "request/node_facts.hpp", "request/node_owners.hpp",          "request/ordering.hpp",
       "request/pending_call.hpp",   "request/permissions.hpp",        "request/request_checks.hpp",
       "request/store_counters.hpp", "runtime/executor_service.hpp",   "runtime/timer_service.hpp"};
   std::set<std::string> paths;

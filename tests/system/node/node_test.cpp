@@ -46,12 +46,12 @@ TEST_CASE("a running node shows its plugins, its configuration and its transport
   const NodeFolder folder;
   folder.write_tiny("", "fanout = 7\npassword = \"hush\"");
   const RunningNode running(folder);
-  const auto config = running.node->config_json();
+  const auto config = running.node->owners().components.config_json();
   CHECK(says(config, "\"fanout\":7"));
   CHECK(says(config, "\"password\":\"***\""));
   CHECK_FALSE(says(config, "hush"));
-  CHECK(says(running.node->plugins_json(), "\"state\":\"loaded\""));
-  const auto transports = running.node->transports();
+  CHECK(says(running.node->owners().components.plugins_json(), "\"state\":\"loaded\""));
+  const auto transports = running.node->owners().components.transports();
   REQUIRE(transports.size() == 1);
   CHECK(transports[0].name == "tiny-line");
   REQUIRE(transports[0].addresses.size() == 1);
@@ -62,13 +62,13 @@ TEST_CASE("the compaction policy is switched on a living node, and back") {
   const NodeFolder folder;
   folder.write_tiny("", "fanout = 7");
   const RunningNode running(folder);
-  auto& node = *running.node;
+  const NodeOwners& node = running.node->owners();
   for (int round = 0; round < 3; ++round) {
-    REQUIRE(node.use_compaction("plain-c", ""));
-    CHECK(says(node.config_json(), "\"compaction\":{\"plugin\":\"plain-c\""));
-    REQUIRE(node.use_compaction("tiny", ""));
+    REQUIRE(node.reloads.use_compaction("plain-c", ""));
+    CHECK(says(node.components.config_json(), "\"compaction\":{\"plugin\":\"plain-c\""));
+    REQUIRE(node.reloads.use_compaction("tiny", ""));
     // The file's options belong to the policy that the file names.
-    CHECK(says(node.config_json(), "\"fanout\":7"));
+    CHECK(says(node.components.config_json(), "\"fanout\":7"));
   }
 }
 
@@ -76,14 +76,14 @@ TEST_CASE("a policy that cannot be had leaves the old one") {
   const NodeFolder folder;
   folder.write_tiny();
   const RunningNode running(folder);
-  auto& node = *running.node;
-  const auto unknown = node.use_compaction("tinny", "");
+  const NodeOwners& node = running.node->owners();
+  const auto unknown = node.reloads.use_compaction("tinny", "");
   CHECK(unknown.code() == StatusCode::INVALID_ARGUMENT);
   CHECK(says(unknown.message(), "Did you mean \"tiny\"?"));
-  const auto throwing = node.use_compaction("throwing", "");
+  const auto throwing = node.reloads.use_compaction("throwing", "");
   CHECK_FALSE(throwing.is_ok());
   CHECK(says(throwing.message(), "the cat sat on the keyboard"));
-  CHECK(says(node.config_json(), "\"compaction\":{\"plugin\":\"tiny\""));
+  CHECK(says(node.components.config_json(), "\"compaction\":{\"plugin\":\"tiny\""));
 }
 
 TEST_CASE("work for the control thread is refused or dropped once the node stops") {

@@ -3,6 +3,7 @@
 #include <deque>
 #include <random>
 
+#include "unit/store/quiet_node.hpp"
 #include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
@@ -63,14 +64,9 @@ struct GuardedStore : StoreFixture {
 };
 
 // A node whose commands revoke every login before they return.
-class RevokingNode final : public NodeView, public AccessHooks {
+class RevokingNode final : public QuietNode, public AccessHooks {
  public:
-  std::string node_id() const override { return "n1"; }
-  std::string host_version() const override { return {}; }
-  std::vector<TransportFacts> transports() const override { return {}; }
-  std::string plugins_json() const override { return "[]"; }
-  std::string config_json() const override { return "{}"; }
-  NodeFindings findings() const override { return {.stored_users_revision = 1}; }
+  void add_findings(NodeFindings& findings) const override { findings.stored_users_revision = 1; }
   Status use_compaction(std::string_view /*name*/, std::string_view /*options*/) override {
     revoke();
     return {};
@@ -194,7 +190,7 @@ TEST_CASE("access: a login expires without waiting for the sweep") {
 TEST_CASE("access: a command that ends its caller's login is answered before the disconnect") {
   RevokingNode view;
   GuardedStore node;
-  node.facade->attach(*node.engine, nullptr, &view);
+  node.facade->attach(*node.engine, nullptr, &view.owners);
   node.facade->attach_access(view);
   auto* const connection = reinterpret_cast<kvh_net_connection*>(&view);
   node.session = node.store().open_session("test", "nowhere", connection).value();

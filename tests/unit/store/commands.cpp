@@ -3,6 +3,7 @@
 
 #include "request/pending_call.hpp"
 #include "support/temporary_directory.hpp"
+#include "unit/store/quiet_node.hpp"
 #include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
@@ -10,10 +11,8 @@ namespace {
 
 namespace json = boost::json;
 
-class FakeNode final : public NodeView {
+class FakeNode final : public QuietNode {
  public:
-  std::string node_id() const override { return "n1"; }
-  std::string host_version() const override { return "1.2.3"; }
   std::vector<TransportFacts> transports() const override {
     return {{"http", {"127.0.0.1:8080"}, R"({"connections":2})"}};
   }
@@ -134,7 +133,7 @@ TEST_CASE("a command that takes longer than its deadline goes on in the backgrou
 TEST_CASE("every section of info is JSON and tells what it should") {
   StoreFixture node;
   FakeNode around;
-  node.facade->attach(*node.engine, nullptr, &around);
+  node.facade->attach(*node.engine, nullptr, &around.owners);
   node.put("k", "v");
   node.run_command("flush");
   CHECK(section(node, "health").at("status") == "ok");
@@ -165,7 +164,7 @@ TEST_CASE("every section of info is JSON and tells what it should") {
 TEST_CASE("a node that cannot write, or that has other reasons, is not ready") {
   StoreFixture node;
   FakeNode around;
-  node.facade->attach(*node.engine, nullptr, &around);
+  node.facade->attach(*node.engine, nullptr, &around.owners);
   node.engine->fault = Status(StatusCode::NO_SPACE, "the disk is full");
   around.reasons = {"the leader is not known"};
   const json::object ready = section(node, "ready");
@@ -180,7 +179,7 @@ TEST_CASE("compaction-use asks the node") {
   CHECK(node.run_command("compaction-use", R"({"name":"lazy"})")->status.code() ==
         StatusCode::NOT_SUPPORTED);
   FakeNode around;
-  node.facade->attach(*node.engine, nullptr, &around);
+  node.facade->attach(*node.engine, nullptr, &around.owners);
   CHECK(node.run_command("compaction-use", R"({"name":"lazy"})")->status.is_ok());
   CHECK(node.run_command("compaction-use", R"({"name":"x"})")->status.code() ==
         StatusCode::INVALID_ARGUMENT);

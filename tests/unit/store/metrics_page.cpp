@@ -1,9 +1,11 @@
 #include "kvhost/net/net_service.hpp"
 #include "metrics/disk_metrics.hpp"
 #include "metrics/engine_metrics.hpp"
+#include "metrics/filter_metrics.hpp"
 #include "metrics/metrics_reference.hpp"
 #include "metrics/metrics_registry.hpp"
 #include "metrics/node_metrics.hpp"
+#include "metrics/owner_metrics.hpp"
 #include "metrics/replication_metrics.hpp"
 #include "support/golden_file.hpp"
 #include "unit/store/store_fixture.hpp"
@@ -35,24 +37,29 @@ class TalkativeOrdering final : public Ordering {
   const std::string name_ = "talkative";
 };
 
+class FixedOwners final : public MetricsSource {
+ public:
+  void collect(std::vector<MetricFamily>& out) override {
+    NodeFindings found;
+    found.certificates.push_back({"server", "server.crt", 2'000'000'000});
+    collect_storage_metrics(found, out);
+    collect_membership_metrics(found, out);
+    collect_access_metrics(found, out);
+    collect_disk_metrics({}, out);
+    collect_plugin_metrics({{"org.x", "1.0", "kvhost.compaction/1", "tiered", 3}}, out);
+    collect_filter_metrics({{"quota", 0, 2, {{"prefix", "shop/", "bytes", 5, 10}}}}, out);
+  }
+};
+
 struct Observed {
   explicit Observed(StoreFixture& node)
-      : engine(*node.engine, node.facade->counters()), process("1.2.3", "n1", node.executor) {
-    process.set_plugins([] {
-      return std::vector<PluginMetric>{{"org.x", "1.0", "kvhost.compaction/1", "tiered", 3}};
-    });
-    process.set_filters([] {
-      return std::vector<support::FilterSummary>{
-          {"quota", 0, 2, {{"prefix", "shop/", "bytes", 5, 10}}}};
-    });
-    process.set_findings([] {
-      NodeFindings found;
-      found.certificates.push_back({"server", "server.crt", 2'000'000'000});
-      return found;
-    });
+      : engine(*node.engine, node.facade->counters()),
+        process(settings, node.executor, *log, [] { return false; }) {
+    settings.host_version = "1.2.3";
+    settings.node_id = "n1";
     registry.add_source(&engine);
     registry.add_source(&process);
-    registry.add_source(&disk);
+    registry.add_source(&owners);
     registry.add_source(&replication);
     kvh_host host{};
     host.size = sizeof(host);
@@ -76,10 +83,12 @@ struct Observed {
     return -1;
   }
 
+  ServiceSettings settings;
+  std::unique_ptr<Log> log = Log::to_stderr(LogLevel::kError, LogFormat::kText);
   MetricsRegistry registry;
   EngineMetrics engine;
   NodeMetrics process;
-  DiskMetrics disk{[] { return support::DiskHealth(); }};
+  FixedOwners owners;
   TalkativeOrdering ordering;
   ReplicationMetrics replication{ordering};
 };

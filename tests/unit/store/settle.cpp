@@ -7,6 +7,7 @@
 #include "base/mutex.hpp"
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "support/intercepting_file_system.hpp"
+#include "unit/store/quiet_node.hpp"
 #include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
@@ -51,16 +52,8 @@ class TableGate final : public engine::testing::FileInterceptor {
   bool fails_ KVHOST_GUARDED_BY(mutex_) = false;
 };
 
-class UnsettledNode final : public NodeView {
+class UnsettledNode final : public QuietNode {
  public:
-  std::string node_id() const override { return "n1"; }
-  std::string host_version() const override { return "1.2.3"; }
-  std::vector<TransportFacts> transports() const override { return {}; }
-  std::string plugins_json() const override { return "[]"; }
-  std::string config_json() const override { return "{}"; }
-  Status use_compaction(std::string_view /*name*/, std::string_view /*options*/) override {
-    return {};
-  }
   bool is_level_settled(int64_t /*since_ms*/) const override { return has_level; }
   bool flush_log() override { return has_written_log; }
 
@@ -106,7 +99,7 @@ struct SettlingStore {
     auto opened = engine::ReplaceableEngine::open("/data", options, environment);
     REQUIRE(opened.has_value());
     database = std::move(*opened);
-    fixture.facade->attach(*database, &strategy, &node);
+    fixture.facade->attach(*database, &strategy, &node.owners);
   }
   ~SettlingStore() { gate.open(); }
   SettlingStore(const SettlingStore&) = delete;

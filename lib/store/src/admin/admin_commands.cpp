@@ -54,7 +54,7 @@ Answer resume(CommandScope scope, std::string_view text) {
 Answer accept_clock(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("clock-accept", text, {}));
   const uint64_t before_ms = scope.engine.now_ms();
-  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->accept_clock());
+  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->membership.accept_clock());
   return json::object{{"advanced_ms", scope.engine.now_ms() - before_ms}};
 }
 
@@ -158,17 +158,17 @@ Answer use_compaction(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY_ASSIGN(const auto options, arguments.text("options"));
   if (scope.core.node == nullptr) return not_attached("compaction-use");
-  KVHOST_TRY(scope.core.node->use_compaction(name, options.value_or("")));
+  KVHOST_TRY(scope.core.node->reloads.use_compaction(name, options.value_or("")));
   return json::object{{"policy", scope.engine.statistics().policy_name},
-                      {"node", scope.core.node->node_id()},
-                      {"survives_restart", scope.core.node->is_policy_configured()}};
+                      {"node", scope.core.node->id},
+                      {"survives_restart", scope.core.node->reloads.is_policy_configured()}};
 }
 
 Answer reload_plugins(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("plugin-reload", text, {"name"}));
   KVHOST_TRY_ASSIGN(const auto name, arguments.text("name"));
   if (scope.core.node == nullptr) return not_attached("plugin-reload");
-  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->reload_plugins(name.value_or("")));
+  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->reloads.reload_plugins(name.value_or("")));
   return json::parse(answer).as_object();
 }
 
@@ -183,7 +183,7 @@ Answer change_strategy(CommandScope scope, std::string_view text) {
   if (support::text_at(json::parse({text.data(), text.size()}, ignored), {"step"}) == "prepare") {
     KVHOST_TRY(pass_read_barrier(scope, scope.core.settings.request_timeout));
   }
-  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->change_strategy(text));
+  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->membership.change_strategy(text));
   return json::parse(answer).as_object();
 }
 
@@ -267,7 +267,7 @@ Result<std::string> run_admin_command(CommandScope scope, std::string_view name,
                                       std::string_view arguments) {
   if (const auto path = service_path(name)) {
     if (scope.core.node == nullptr) return not_attached("service");
-    return scope.core.node->call_service(*path, arguments);
+    return scope.core.node->components.call_service(*path, arguments);
   }
   const uint64_t started = monotonic_ns();
   KVHOST_TRY_ASSIGN(json::object answer, find_command(name)->run(scope, arguments));

@@ -54,7 +54,7 @@ Result<boost::json::object> run_backup_command(CommandScope scope, std::string_v
       files, source->directory, directory, name, engine::system_clock().wall_ms(), is_cancelled);
   if (!made) return made.error();
   // The backup is good even if the time cannot be recorded.
-  if (scope.core.node != nullptr) static_cast<void>(scope.core.node->note_backup());
+  if (scope.core.node != nullptr) static_cast<void>(scope.core.node->storage.note_backup());
   return boost::json::object{{"path", directory + "/" + name},
                              {"version", made->info.last_sequence},
                              {"bytes", made->info.bytes()},
@@ -97,7 +97,7 @@ Result<boost::json::object> run_backup_done(CommandScope scope, std::string_view
   KVHOST_TRY(CommandArguments::parse("backup-done", text, {}).status());
   // Released versions of kvctl do not ask whether the data is current.
   KVHOST_TRY(check_is_current(scope));
-  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->note_backup());
+  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->storage.note_backup());
   return boost::json::object{};
 }
 

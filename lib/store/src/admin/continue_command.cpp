@@ -16,10 +16,10 @@ namespace kvhost::host {
 namespace {
 
 // Otherwise etcd's clients would list again and find no keys.
-Status check_served_space(const NodeView* node) {
+Status check_served_space(const NodeOwners* node) {
   bool serves_another = false;
   for (const TransportFacts& transport :
-       node == nullptr ? std::vector<TransportFacts>() : node->transports()) {
+       node == nullptr ? std::vector<TransportFacts>() : node->components.transports()) {
     boost::system::error_code ignored;
     const auto info = boost::json::parse(transport.info_json, ignored);
     const auto* const space = support::member_of(info, {"tracked_space"});

@@ -50,7 +50,7 @@ json::value embedded(std::string_view text) {
 
 Result<json::value> health(AdminParts& admin, engine::Engine*) {
   const auto failure =
-      admin.core.node == nullptr ? std::nullopt : admin.core.node->liveness_failure();
+      admin.core.node == nullptr ? std::nullopt : admin.core.node->components.liveness_failure();
   json::object section{{"status", failure ? "hung" : "ok"},
                        {"state", state_name(admin.core.state.load())}};
   if (failure) section["reason"] = *failure;
@@ -69,8 +69,8 @@ Result<json::value> ready(AdminParts& admin, engine::Engine*) {
 support::NodeSummary node_summary(StoreCore& core) {
   support::NodeSummary out;
   if (core.node != nullptr) {
-    out.id = core.node->node_id();
-    out.version = core.node->host_version();
+    out.id = core.node->id;
+    out.version = core.node->version;
     const NodeFindings found = core.node->findings();
     out.oldest_release = oldest_release(found.feature_level);
     out.clock_skew_ms = found.clock_skew_ms;
@@ -107,7 +107,7 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
     out.members_with_other_limits = foreign_text(found.members_with_other_limits);
     out.members_with_other_access = foreign_text(found.members_with_other_access);
     json::object& endpoints = out.member_endpoints.emplace().emplace_object();
-    for (const auto& [id, text] : core.node->member_endpoints()) {
+    for (const auto& [id, text] : core.node->membership.member_endpoints()) {
       if (is_utf8(id)) endpoints[id] = embedded(text);
     }
   }
@@ -182,7 +182,7 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   out.replication = replication_summary(admin.core);
   if (admin.router.is_enabled()) out.shard = admin.router.cached()->record.shard;
   if (admin.core.node != nullptr) {
-    out.transports = transport_summaries(admin.core.node->transports());
+    out.transports = transport_summaries(admin.core.node->components.transports());
   } else if (admin.planned) {
     out.node.id = admin.planned->id;
     out.replication.strategy = admin.planned->strategy;
@@ -191,9 +191,9 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   }
   out.security = security_summary(admin.core);
   if (admin.core.node != nullptr) {
-    out.filters = admin.core.node->filters();
-    out.disk = admin.core.node->disk_health();
-    if (auto troubles = admin.core.node->plugin_troubles(); !troubles.empty()) {
+    out.filters = admin.core.node->components.filters();
+    out.disk = admin.core.node->membership.disk_health();
+    if (auto troubles = admin.core.node->components.plugin_troubles(); !troubles.empty()) {
       out.plugin_troubles = std::move(troubles);
     }
   }
@@ -227,11 +227,11 @@ Result<json::value> shards(AdminParts& admin, engine::Engine* engine) {
 
 Result<json::value> plugins(AdminParts& admin, engine::Engine*) {
   return admin.core.node == nullptr ? json::value(json::array())
-                                    : embedded(admin.core.node->plugins_json());
+                                    : embedded(admin.core.node->components.plugins_json());
 }
 
 Result<json::value> config(AdminParts& admin, engine::Engine*) {
-  if (admin.core.node != nullptr) return embedded(admin.core.node->config_json());
+  if (admin.core.node != nullptr) return embedded(admin.core.node->components.config_json());
   return admin.planned ? embedded(admin.planned->config_json) : json::value(json::object());
 }
 

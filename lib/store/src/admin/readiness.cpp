@@ -33,7 +33,7 @@ Readiness readiness_of(AdminParts& admin) {
   };
   if (const Status serving = admin.core.check_serving(); !serving) add(serving.message());
   if (admin.core.node != nullptr) {
-    if (auto disk = admin.core.node->disk_obstacle())
+    if (auto disk = admin.core.node->membership.disk_obstacle())
       add(std::move(disk->reason), disk->spares_reads);
   }
   if (engine::Engine* const engine = admin.core.engine.load()) {
@@ -52,7 +52,11 @@ Readiness readiness_of(AdminParts& admin) {
     if (const auto lag = lag_in(view, admin); lag && found.serves_reads) add(*lag);
   }
   if (admin.core.node != nullptr) {
-    for (std::string& reason : admin.core.node->not_ready_reasons()) add(std::move(reason));
+    std::vector<std::string> reasons = admin.core.node->components.not_ready_reasons();
+    for (std::string& reason : reasons) add(std::move(reason));
+    if (reasons.empty()) {
+      if (auto replica = admin.core.node->membership.replica_obstacle()) add(std::move(*replica));
+    }
   }
   return found;
 }

@@ -54,7 +54,7 @@ struct ReplacementRecord {
   // Sets the time, and returns true, if the members show that a pending replacement is complete.
   bool finish(const StoreCore& core) {
     if (new_id.empty() || finished_ms != 0) return false;
-    const std::string self = core.node->node_id();
+    const std::string self = core.node->id;
     const std::vector<support::ViewPeer> peers = core.ordering->view().peers;
     const auto successor = std::ranges::find(peers, new_id, &support::ViewPeer::id);
     const bool has_joined = new_id == self || (successor != peers.end() && successor->is_voter() &&

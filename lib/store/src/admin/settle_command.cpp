@@ -58,13 +58,13 @@ Result<boost::json::object> run_settle_command(CommandScope scope, std::string_v
   KVHOST_INVARIANT(scope.awaited != nullptr, "settle cannot report what it waits for");
   KVHOST_INVARIANT(scope.call.facts().deadline_ns != UINT64_MAX, "settle has no time limit");
   KVHOST_TRY(CommandArguments::parse(kSettleCommand, text, {}).status());
-  NodeView* const node = scope.core.node;
+  const NodeOwners* const node = scope.core.node;
   if (scope.core.ordering != nullptr) {
     const int64_t began_ms = boot_ms();
     KVHOST_TRY(settle_until(scope, "the replication log, which needs a leader and a quorum",
                             [&] { return has_applied_committed_entries(scope); }));
     KVHOST_TRY(settle_until(scope, "the feature level", [&]() -> Result<bool> {
-      return node == nullptr || node->is_level_settled(began_ms);
+      return node == nullptr || node->membership.is_level_settled(began_ms);
     }));
   }
   KVHOST_TRY(settle_until(scope, "flushes, compactions and deletions of files",

@@ -72,7 +72,7 @@ Result<boost::json::object> run_users_command(CommandScope scope, std::string_vi
     KVHOST_TRY_ASSIGN(const engine::GetResult old, scope.engine.get({}, kUsersSpace, {}));
     KVHOST_TRY_ASSIGN(
         const UsersEdit edit,
-        scope.core.node->edit_users(old.value.view(), arguments.empty() ? "{}" : arguments));
+        scope.core.node->access.edit_users(old.value.view(), arguments.empty() ? "{}" : arguments));
     if (edit.record) {
       KVHOST_TRY(check_may_change_users(scope));
       const Status written = write_users(scope, old, *edit.record);

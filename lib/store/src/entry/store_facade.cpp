@@ -36,7 +36,7 @@ StoreFacade::~StoreFacade() {
 
 void StoreFacade::announce(PlannedNode node) { core_->admin.planned = std::move(node); }
 
-void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* node) {
+void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, const NodeOwners* node) {
   core_->ordering = ordering;
   core_->node = node;
   core_->has_retention = engine.history_statistics().is_enabled;

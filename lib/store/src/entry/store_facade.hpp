@@ -19,7 +19,7 @@
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/store.hpp"
 #include "request/filter_chain.hpp"
-#include "request/node_view.hpp"
+#include "request/node_owners.hpp"
 #include "request/ordering.hpp"
 #include "request/store_counters.hpp"
 #include "request/store_settings.hpp"
@@ -58,7 +58,7 @@ class StoreFacade {
   // component starts.
   void announce(PlannedNode node);
   // `ordering` is null without a replication strategy; `node` may be null in tests.
-  void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);
+  void attach(engine::Engine& engine, Ordering* ordering, const NodeOwners* node);
   // Enables watches. `history` is the engine's, and must outlive the facade.
   void attach_history(engine::ChangeHistory& history);
   // Call it before serve() and then regularly, so that a member of a shard routes requests even if

@@ -51,7 +51,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       SessionClient client = client_of(core, *info);
       if (KVH_COVERS(info, kvh_session_info, forwarded_for) && info->forwarded_for.size != 0 &&
           info->connection != nullptr && core.node != nullptr) {
-        KVHOST_TRY_ASSIGN(client.peer, core.node->forwarded_client(
+        KVHOST_TRY_ASSIGN(client.peer, core.node->access.forwarded_client(
                                            info->connection, detail::to_view(info->forwarded_for)));
       }
       client.service = static_cast<StoreTable*>(self)->service;
@@ -68,7 +68,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       KVHOST_TRY(client.service.empty() ? core.check_serving() : core.check_calls_go_on());
       if (core.node != nullptr && KVH_COVERS(info, kvh_session_info, flags) &&
           info->connection != nullptr) {
-        client.replies = core.node->reply_account(info->connection);
+        client.replies = core.node->access.reply_account(info->connection);
         if ((info->flags & KVH_SESSION_ANSWERS_FAILURES) == 0) {
           client.closed_on_failure = info->connection;
         }
@@ -95,7 +95,7 @@ void session_failed(void* self, uint64_t session) noexcept {
   detail::swallowed([&] {
     StoreParts& core = core_of(self);
     core.sessions.with_client(session, [&](const SessionClient& client) {
-      if (client.closed_on_failure != nullptr) core.node->disconnect(client.closed_on_failure);
+      if (client.closed_on_failure != nullptr) core.node->access.disconnect(client.closed_on_failure);
     });
   });
 }

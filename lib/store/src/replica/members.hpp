@@ -20,7 +20,7 @@
 #include "replica/feature_level.hpp"
 #include "replica/guarded_clock.hpp"
 #include "replica/replica_monitor.hpp"
-#include "request/node_view.hpp"
+#include "request/node_facts.hpp"
 
 namespace kvhost::host {
 

@@ -77,7 +77,7 @@ Status StoreCore::check_has_joined(uint64_t session) const {
 }
 
 Status StoreCore::check_not_expelled() const {
-  if (ordering == nullptr || node == nullptr || !node->is_expelled()) return {};
+  if (ordering == nullptr || node == nullptr || !node->membership.is_expelled()) return {};
   return {StatusCode::NO_QUORUM,
           "this node is not a member of the cluster, or cannot trust its data; use another node"};
 }

@@ -13,7 +13,7 @@
 #include "kvhost/engine/engine.hpp"
 #include "request/activity_count.hpp"
 #include "request/byte_reservation.hpp"
-#include "request/node_view.hpp"
+#include "request/node_owners.hpp"
 #include "request/ordering.hpp"
 #include "request/pending_table.hpp"
 #include "request/request_checks.hpp"
@@ -110,7 +110,7 @@ class StoreCore {
   // Set by attach(); the engine goes when the store is stopped.
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;
-  NodeView* node = nullptr;
+  const NodeOwners* node = nullptr;
   mutable std::atomic<bool> has_joined{false};
   bool has_retention = false;  // past states can be read
 };

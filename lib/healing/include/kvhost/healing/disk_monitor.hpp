@@ -32,7 +32,7 @@
 #include "kvhost/healing/short_log.hpp"
 #include "kvhost/healing/table_checks.hpp"
 #include "replica/replica_monitor.hpp"
-#include "request/node_view.hpp"
+#include "request/node_facts.hpp"
 
 namespace kvhost::host {
 

@@ -13,7 +13,7 @@
 
 #include "kvhost/security/settings.hpp"
 #include "kvhost/tls/context.hpp"
-#include "request/node_view.hpp"
+#include "request/node_facts.hpp"
 
 namespace kvhost::host {
 

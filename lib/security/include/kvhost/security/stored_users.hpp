@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "request/node_view.hpp"
+#include "request/node_facts.hpp"
 #include "request/permissions.hpp"
 #include "users_file.hpp"
 
