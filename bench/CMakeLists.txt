@@ -1,10 +1,11 @@
 # Measurements. Nothing of a node needs them; `scripts/bench` turns them on. kvbench and our own
 # worker, which need no peer, are there for their tests as well.
-option(KVHOST_BUILD_BENCH "Build the workers of kvbench's peers and the micro-benchmarks" OFF)
+option(KVHOST_BUILD_BENCH "Build the workers of kvbench's peers, and bench_hot_key" OFF)
 # They instantiate the engine's templates, so they are optimised as the engine is.
 add_compile_options($<$<CONFIG:Release>:-O3>)
 if(KVHOST_BUILD_BENCH)
-  add_subdirectory(micro)
+  add_executable(bench_hot_key hot_key.cpp)
+  target_link_libraries(bench_hot_key PRIVATE kvhost::core kvhost_warnings)
 endif()
 if(KVHOST_BUILD_BENCH OR KVHOST_BUILD_TESTS)
   add_subdirectory(kvbench)

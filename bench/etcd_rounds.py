@@ -9,14 +9,12 @@ import contextlib
 import itertools
 import json
 import re
-import statistics
 import subprocess
-import tempfile
-import time
+import sys
 from pathlib import Path
 
-from security_rounds import TIME_LIMIT_S, free_port, output_of
-from watch_rounds import build_load
+from rounds import medians, print_row, ratio_with_range, take_turns, workspace
+from servers import TIME_LIMIT_S, build_load, free_port, output_of, spawn, succeeds, wait_until
 
 
 class Cluster:
@@ -34,11 +32,12 @@ class Cluster:
             command = (self.etcd_command(name, endpoint) if server == "etcd"
                        else self.kvhost_command(name, endpoint, options))
             with open(self.folder / f"{name}.log", "wb") as log:
-                process = stack.enter_context(
-                    subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log))
-            stack.callback(process.kill)
-            self.processes.append(process)
-        self.wait_until_healthy()
+                self.processes.append(spawn(stack, *command, log=log, cwd=self.folder))
+        try:
+            wait_until(self.is_healthy, f"{server} is healthy")
+        except SystemExit:
+            print(*(log.read_text() for log in self.folder.glob("*.log")), file=sys.stderr)
+            raise
         self.endpoints.sort(key=self.is_leader, reverse=True)
 
     def etcd_command(self, name: str, endpoint: str) -> list[str]:
@@ -65,13 +64,10 @@ class Cluster:
     def etcdctl(self, *arguments: str) -> list[str]:
         return ["etcdctl", "--endpoints", ",".join(self.endpoints), *arguments]
 
-    def wait_until_healthy(self) -> None:
-        deadline = time.monotonic() + TIME_LIMIT_S
-        while subprocess.run(self.etcdctl("endpoint", "health"), capture_output=True).returncode:
-            if time.monotonic() > deadline or any(one.poll() for one in self.processes):
-                raise SystemExit("".join(log.read_text() for log in self.folder.glob("*.log"))
-                                 + f"{self.folder.name} did not start")
-            time.sleep(0.1)
+    def is_healthy(self) -> bool:
+        if any(one.poll() for one in self.processes):
+            raise SystemExit(f"{self.folder.name} did not start")
+        return succeeds(*self.etcdctl("endpoint", "health"))
 
     @staticmethod
     def is_leader(endpoint: str) -> bool:
@@ -101,16 +97,12 @@ def compare_rates(stack: contextlib.ExitStack, options: argparse.Namespace) -> N
           "| p99 in ms, kvhost/etcd |\n|---|---|--:|--:|---|--:|")
     for operation in ("put", "txn", "get"):
         for target, members in (("the leader", 1), ("all members", 3)):
-            runs: dict[Cluster, list[dict[str, float]]] = {ours: [], theirs: []}
-            for number in range(options.rounds):
-                for cluster in (theirs, ours) if number % 2 else (ours, theirs):
-                    runs[cluster].append(measure(cluster, operation, members))
-            ratios = [a["per_second"] / b["per_second"] for a, b in zip(*runs.values())]
-            rates, tails = ([statistics.median(run[field] for run in own) for own in runs.values()]
+            runs = take_turns((ours, theirs), lambda one: measure(one, operation, members),
+                              options.rounds)
+            rates, tails = ([[run[field] for run in own] for own in runs]
                             for field in ("per_second", "p99_ms"))
-            print(f"| {operation} | {target} | {rates[0]:,.0f} | {rates[1]:,.0f} "
-                  f"| **{statistics.median(ratios):.2f}** ({min(ratios):.2f}–{max(ratios):.2f}) "
-                  f"| {tails[0]:.1f}/{tails[1]:.1f} |", flush=True)
+            print_row(operation, target, medians(rates, separator=" | "), ratio_with_range(*rates),
+                      medians(tails, ".1f"))
     print(f"\nPeak memory of three nodes: kvhost {ours.peak_mib():,.0f} MiB, "
           f"etcd {theirs.peak_mib():,.0f} MiB")
 
@@ -134,14 +126,8 @@ def compare_kubernetes(stack: contextlib.ExitStack, options: argparse.Namespace)
     lists = ("count", "page", "list", "namespace")
     for call, updates in [*itertools.product(lists, (0, options.updates)),
                           *itertools.product(("get", "create", "update", "renew"), [0])]:
-        runs: dict[Cluster, list[float]] = {ours: [], theirs: []}
-        for number in range(options.rounds):
-            for node in (theirs, ours) if number % 2 else (ours, theirs):
-                runs[node].append(measure(node, call, updates))
-        ratios = [a / b for a, b in zip(*runs.values())]
-        rates = " | ".join(f"{statistics.median(own):,.2f}" for own in runs.values())
-        print(f"| {call} | {updates} | {rates} | **{statistics.median(ratios):.2f}** "
-              f"({min(ratios):.2f}–{max(ratios):.2f}) |", flush=True)
+        rates = take_turns((ours, theirs), lambda one: measure(one, call, updates), options.rounds)
+        print_row(call, updates, medians(rates, ",.2f", " | "), ratio_with_range(*rates))
     print(f"\nPeak memory: kvhost {ours.peak_mib():,.0f} MiB, etcd {theirs.peak_mib():,.0f} MiB")
 
 
@@ -191,8 +177,7 @@ def main() -> None:
         command.add_argument("--memory", default="1GiB", help="kvhost's [engine] memory")
         command.set_defaults(run=run)
     options = parser.parse_args()
-    with contextlib.ExitStack() as stack:
-        options.work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.build)))
+    with workspace(options.build) as (stack, options.work):
         options.run(stack, options)
 
 

@@ -4,30 +4,26 @@
 Run it with scripts/bench --history. bench/README.md describes the method.
 """
 
-import argparse
-import contextlib
 import json
 import os
 import random
 import subprocess
-import tempfile
 import time
 from pathlib import Path
 
-from security_rounds import measure, output_of
-from synced_rounds import compare
-from watch_rounds import start_node
+from rounds import compare_rates, option_parser, workspace
+from servers import measure, output_of, start_node
 
 RETENTION = 'history.retention = "1h"'
 
 
-def measure_writes(build: Path, work: Path, rounds: int, sync: str) -> None:
-    with contextlib.ExitStack() as stack:
-        pair = [start_node(stack, build, work / name, f'engine.wal_sync = "{sync}"\n{options}')[0]
+def measure_writes(build: Path, rounds: int, sync: str) -> None:
+    with workspace(build) as (stack, work):
+        pair = [start_node(stack, build, work / name, f'engine.wal_sync = "{sync}"\n{options}')
                 for name, options in (("history", RETENTION), ("no history", ""))]
         for pipeline, requests in ((1, 40_000), (16, 300_000)):
-            compare(f"SET, wal_sync {sync}, pipeline {pipeline}", pair,
-                    lambda server: measure(server, "set", pipeline, requests)[0], rounds)
+            compare_rates(f"SET, wal_sync {sync}, pipeline {pipeline}", pair,
+                          lambda server: measure(server, "set", pipeline, requests)[0], rounds)
 
 
 def run_kvctl(build: Path, port: int, *arguments: str | Path) -> tuple[float, int]:
@@ -45,13 +41,13 @@ def megabytes_in(folder: Path) -> int:
     return sum(path.stat().st_size for path in folder.iterdir()) // 1_000_000
 
 
-def measure_undo(build: Path, work: Path, keys: int) -> None:
-    rows, draw = work / "rows.jsonl", random.Random(1)
-    with rows.open("w") as out:
-        for number in range(keys):
-            out.write(f'{{"key":"users/{number:010}","value":"{draw.randbytes(32).hex()}"}}\n')
-    with contextlib.ExitStack() as stack:
-        port = start_node(stack, build, work / "undo", RETENTION)[1]["tcp"]
+def measure_undo(build: Path, keys: int) -> None:
+    with workspace(build) as (stack, work):
+        rows, draw = work / "rows.jsonl", random.Random(1)
+        with rows.open("w") as out:
+            for number in range(keys):
+                out.write(f'{{"key":"users/{number:010}","value":"{draw.randbytes(32).hex()}"}}\n')
+        port = start_node(stack, build, work / "undo", RETENTION).ports["tcp"]
         data = work / "undo/data"
 
         def sizes() -> str:
@@ -69,19 +65,15 @@ def measure_undo(build: Path, work: Path, keys: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=9)
+    parser = option_parser(__doc__, rounds=9)
     parser.add_argument("--keys", type=int, default=1_000_000)
     arguments = parser.parse_args()
     print("| test | peer | per second, with/without | ratio (quartiles) |")
     for sync in ("always", "interval") if arguments.rounds else ():
-        with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
-            measure_writes(arguments.build, Path(folder), arguments.rounds, sync)
+        measure_writes(arguments.build, arguments.rounds, sync)
     print("| keys | import | undo | undo's memory | tables + history after the import, MB "
           "| after the undo, MB |")
-    with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
-        measure_undo(arguments.build, Path(folder), arguments.keys)
+    measure_undo(arguments.build, arguments.keys)
 
 
 if __name__ == "__main__":

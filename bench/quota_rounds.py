@@ -4,25 +4,22 @@
 Run it with scripts/bench --quotas. bench/README.md describes the method.
 """
 
-import argparse
 import contextlib
 import multiprocessing
 import socket
-import statistics
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from security_rounds import KEYS, TIME_LIMIT_S, Server, free_port, measure, output_of, running
+from rounds import compare_costs, option_parser, workspace
+from servers import KEYS, TIME_LIMIT_S, Cost, Server, measure, output_of, start_node
 
 NEIGHBOR_RATE = 1000
-LOGINS = """security.authenticator = [{ plugin = "static", options.file = "users.toml" }]
+LOGINS = """security.authenticator = [{ plugin = "static", options.file = "../users.toml" }]
 security.role = [{ name = "writer", grants = [{ prefix = "", access = "write" }] }]
 """
 
-# The requests per second, and the server's CPU time for each in microseconds.
-Trial = Callable[[], tuple[float, float]]
+Trial = Callable[[], Cost]
 
 
 def quotas() -> str:
@@ -74,40 +71,20 @@ def neighbor(port: int, token: str, connections: int, depth: int, pause_s: float
         process.join()
 
 
-def compare(title: str, ours: Trial, base: Trial, rounds: int) -> None:
-    results: dict[Trial, list[tuple[float, float]]] = {ours: [], base: []}
-    for number in range(rounds):
-        for trial in (ours, base) if number % 2 else (base, ours):
-            results[trial].append(trial())
-    low, middle, high = statistics.quantiles(a[0] / b[0] for a, b in zip(*results.values()))
-    rates, cpu = ([statistics.median(one[column] for one in each) for each in results.values()]
-                  for column in (0, 1))
-    print(f"| {title} | {rates[0]:,.0f}/{rates[1]:,.0f} | **{middle:.2f}** ({low:.2f}–{high:.2f}) "
-          f"| {cpu[0]:.2f}/{cpu[1]:.2f} |", flush=True)
-
-
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=31)
+    parser = option_parser(__doc__, rounds=31)
     parser.add_argument("--beside", type=Path, metavar="BUILD",
                         help="also compare a node without filters with one of this build")
     arguments = parser.parse_args()
     print("| comparison | SETs/s | ratio (quartiles) | CPU, µs |\n|---|--:|---|--:|")
-    with (tempfile.TemporaryDirectory(dir=arguments.build) as folder,
-          contextlib.ExitStack() as stack):
-        work = Path(folder)
+    with workspace(arguments.build) as (stack, work):
         tokens = {name: output_of(arguments.build / "bin/kvctl", "user", "add", name, "--file",
                                   work / "users.toml", "--role", "writer").strip()
                   for name in ("bench", "neighbor")}
 
         def start(name: str, build: Path, sections: str) -> Server:
-            port, config = free_port(), work / f"{name}.toml"
-            config.write_text(f'node.data_dir = "{name}"\nmetrics.plugin = "none"\n{LOGINS}'
-                              f'[[transport]]\nplugin = "resp"\n'
-                              f'options.listen = "127.0.0.1:{port}"\n{sections}')
-            server = stack.enter_context(running(name, port, ["-a", tokens["bench"]],
-                                                 build / "bin/kvhost", "--config", config))
+            server = start_node(stack, build, work / name, LOGINS + sections,
+                                ["-a", tokens["bench"]], ["resp"])
             measure(server, "set", 64, 5 * KEYS)
             return server
 
@@ -115,20 +92,23 @@ def main() -> None:
             return lambda: measure(server, "set", 16, 100_000)
 
         def beside(connections: int, depth: int, pause_s: float = 0) -> Trial:
-            def trial() -> tuple[float, float]:
+            def trial() -> Cost:
                 with neighbor(limited.port, tokens["neighbor"], connections, depth, pause_s):
                     return pipelined(limited)()
             return trial
+
+        def compare(title: str, *pair: Trial) -> None:
+            compare_costs(title, pair, lambda trial: trial(), arguments.rounds)
 
         plain = start("plain", arguments.build, "")
         limited = start("limited", arguments.build, quotas())
         if arguments.beside:
             compare("no filter / the other build", pipelined(plain),
-                    pipelined(start("beside", arguments.beside, "")), arguments.rounds)
-        compare("100 quotas / no filter", pipelined(limited), pipelined(plain), arguments.rounds)
+                    pipelined(start("beside", arguments.beside, "")))
+        compare("100 quotas / no filter", pipelined(limited), pipelined(plain))
         for connections, depth in ((50, 16), (4, 1000)):
             compare(f"a neighbor with {connections} pipelines of {depth} / a polite one",
-                    beside(connections, depth), beside(1, 10, 10 / NEIGHBOR_RATE), arguments.rounds)
+                    beside(connections, depth), beside(1, 10, 10 / NEIGHBOR_RATE))
 
 
 if __name__ == "__main__":

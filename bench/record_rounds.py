@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
 """Compares the engine's table sizes and reads with RocksDB's, on Debian's package index.
 
-Run it with scripts/bench --records. bench/README.md describes the method.
+Run it with scripts/bench --records; --rounds 0 measures only the sizes.
+bench/README.md describes the method.
 """
 
-import argparse
 import json
-import statistics
-import tempfile
 from pathlib import Path
 
-from security_rounds import output_of
+from rounds import medians, option_parser, print_row, ratio_with_range, take_turns, workspace
+from servers import output_of
 
 ENGINES = ("kvhost", "rocksdb_newest")
 # The records have about 60 MB.
@@ -23,26 +22,17 @@ def run(build: Path, work: Path, engine: str, kind: str, *memory: str) -> dict[s
 
 
 def compare_reads(build: Path, work: Path, kind: str, cache: str, rounds: int) -> None:
-    runs: dict[str, list[dict[str, float]]] = {engine: [] for engine in ENGINES}
-    for number in range(rounds):
-        for engine in ENGINES[::-1] if number % 2 else ENGINES:
-            runs[engine].append(run(build, work, engine, kind, str(MEMORY_MIB[cache])))
+    memory = str(MEMORY_MIB[cache])
+    runs = take_turns(ENGINES, lambda engine: run(build, work, engine, kind, memory), rounds)
     for read in ("get", "seek20"):
-        rates = [[one[read] for one in each] for each in runs.values()]
-        ratios = [ours / theirs for ours, theirs in zip(*rates)]
-        medians = "/".join(f"{statistics.median(each):,.0f}" for each in rates)
-        print(f"| {kind} | {read}, {cache} cache | {medians} | **{statistics.median(ratios):.2f}** "
-              f"({min(ratios):.2f}–{max(ratios):.2f}) |", flush=True)
+        rates = [[one[read] for one in each] for each in runs]
+        print_row(kind, f"{read}, {cache} cache", medians(rates), ratio_with_range(*rates))
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=5, help="0 measures only the sizes")
-    arguments = parser.parse_args()
+    arguments = option_parser(__doc__, rounds=5).parse_args()
     print("| records | figure | kvhost/RocksDB | ratio (lowest–highest) |\n|---|---|--:|---|")
-    with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
-        work = Path(folder)
+    with workspace(arguments.build) as (_, work):
         (work / "index").write_text(output_of("apt-cache", "dumpavail"))
         for kind in ("fields", "packages"):
             ours, theirs = (run(arguments.build, work, engine, kind)["table_bytes"] / 1e6

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """redis-benchmark against a node and against redis-server, in turns, so that both meet the same machine.
 
-  redis_benchmark.py BUILD_DIRECTORY [--keys N] [--rounds N] [--seconds S] [--json FILE] [--null PROGRAM]
+  redis_benchmark.py BUILD_DIRECTORY [--keys N] [--rounds N] [--seconds S] [--json FILE]
                      [--tests ping,set,…] [--pipelines 1,16]
   or  scripts/bench --resp
 
@@ -9,10 +9,7 @@ redis-server keeps an append-only file and syncs it every second; the node has w
 values of 100 bytes, without pipelining and with 16 commands in a pipeline. The table shows medians of the rounds;
 ratios are taken round by round, and the interval is the 95 % one of their median's bootstrap. Beside them: the
 processor time of the server per request, which other programs on the machine disturb less than the rates. The next
-row begins when the server has done what the last one left to do (compaction, a rewritten file), and that counts there.
-
---null: bench_resp_null (bench/micro, -DKVHOST_BUILD_BENCH=ON), a server that only answers, takes part in every round.
-Its ratio to redis-server is what the client allows."""
+row begins when the server has done what the last one left to do (compaction, a rewritten file), and that counts there."""
 
 import argparse
 import csv
@@ -26,26 +23,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/system/resp"))
-from resp_pair import Node, RedisServer, WorkFolder, free_port, wait_for  # noqa: E402
+from resp_pair import Node, RedisServer, WorkFolder  # noqa: E402
 
 NAMES = ("redis", "kvhost")
 RESAMPLES = 2000
 MOST_QUIET_S = 10
 QUIET_LOOKS = 3
-
-
-class NullServer:
-    """Answers, and does nothing else."""
-
-    def __init__(self, program, work):
-        self.port = free_port()
-        log = os.path.join(work, "null.log")
-        self.process = subprocess.Popen([program, str(self.port)], stderr=open(log, "w"))
-        wait_for(self.port, self.process, log)
-
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
 
 
 def benchmark(port, test, pipeline, requests, keys):
@@ -105,20 +88,18 @@ def summary(results):
     for (pipeline, test), rates in sorted(results.items()):
         ratios = [ours[0] / theirs[0] for ours, theirs in zip(rates["kvhost"], rates["redis"])]
         low, high = interval(ratios)
-        limits = [null[0] / theirs[0] for null, theirs in zip(rates.get("null", []), rates["redis"])]
         table.append({"pipeline": pipeline, "test": test,
                       **{name: round(statistics.median(rate for rate, _ in rates[name])) for name in NAMES},
                       "ratio": round(statistics.median(ratios), 2), "low": round(low, 2), "high": round(high, 2),
-                      **{name + "_us": round(statistics.median(us for _, us in rates[name]), 2) for name in NAMES},
-                      "null": round(statistics.median(limits), 2) if limits else None})
+                      **{name + "_us": round(statistics.median(us for _, us in rates[name]), 2) for name in NAMES}})
     return table
 
 
 def show(table):
-    print("%-4s %-12s %12s %12s %6s   %-11s %9s %10s %6s" % ("-P", "test", "redis 1/s", "kvhost 1/s", "ratio",
-                                                             "interval", "redis us", "kvhost us", "null"))
+    print("%-4s %-12s %12s %12s %6s   %-11s %9s %10s" % ("-P", "test", "redis 1/s", "kvhost 1/s", "ratio",
+                                                         "interval", "redis us", "kvhost us"))
     for row in table:
-        print("%-4d %-12s %12d %12d %6.2f   %.2f – %.2f %9.2f %10.2f %6s" % tuple(row.values()))
+        print("%-4d %-12s %12d %12d %6.2f   %.2f – %.2f %9.2f %10.2f" % tuple(row.values()))
 
 
 def main():
@@ -130,17 +111,13 @@ def main():
     parser.add_argument("--tests", default="ping,set,get,incr,mset")
     parser.add_argument("--pipelines", default="1,16")
     parser.add_argument("--json")
-    parser.add_argument("--null", type=os.path.abspath, metavar="PROGRAM")
     arguments = parser.parse_args()
     speeds, results = {}, {}
     with WorkFolder() as redis_work, WorkFolder() as node_work:
         redis = RedisServer(redis_work, ("--appendonly", "yes", "--appendfsync", "everysec"))
         node = Node(arguments.build, node_work)
-        null = NullServer(arguments.null, node_work) if arguments.null else None
         try:
             servers = [("redis", redis), ("kvhost", node)]
-            if null:
-                servers.append(("null", null))
             for _, server in servers:
                 benchmark(server.port, "set", 64, arguments.keys, arguments.keys)
                 wait_until_quiet(server)
@@ -150,8 +127,6 @@ def main():
         finally:
             redis.stop()
             node.terminate()
-            if null:
-                null.stop()
     table = summary(results)
     show(table)
     if arguments.json:

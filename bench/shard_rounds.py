@@ -4,66 +4,52 @@
 Run it with scripts/bench --shards. bench/README.md describes the method.
 """
 
-import argparse
 import contextlib
 import json
 import socket
 import statistics
-import subprocess
-import tempfile
 import threading
 import time
 from pathlib import Path
 
-from security_rounds import KEYS, TIME_LIMIT_S, Server, free_port, measure, output_of
-from watch_rounds import start_node
+from rounds import compare_costs, option_parser, workspace
+from servers import (KEYS, TIME_LIMIT_S, Cost, Server, free_port, measure, output_of, spawn,
+                     start_node, succeeds, wait_until)
 
 MOVED_KEYS = 100_000
 WRITERS = 8
 TCP_PIPELINE = 64
 
 
-def measure_tcp(build: Path, server: Server, port: int, test: str) -> tuple[float, float]:
+def measure_tcp(build: Path, server: Server, test: str) -> Cost:
     """Like measure(), with the asynchronous calls of the C++ client."""
     before = server.cpu_seconds()
     report = json.loads(output_of(
-        build / "bin/kvctl", "--endpoint", f"127.0.0.1:{port}", "--output", "json", "bench",
-        "--seconds", "1", "--in-flight", str(TCP_PIPELINE), "--reads",
+        build / "bin/kvctl", "--endpoint", f"127.0.0.1:{server.ports['tcp']}", "--output", "json",
+        "bench", "--seconds", "1", "--in-flight", str(TCP_PIPELINE), "--reads",
         "100" if test == "tcp get" else "0"))
     requests = report["reads"]["operations"] + report["writes"]["operations"]
     return requests / report["seconds"], (server.cpu_seconds() - before) * 1e6 / requests
 
 
-def measure_routing(build: Path, work: Path, rounds: int) -> None:
+def measure_routing(build: Path, rounds: int) -> None:
     print("| test | pipeline | requests/s, sharded/not | ratio (quartiles) | CPU, µs |")
     print("|---|--:|--:|---|--:|")
     service = 'service = [{ plugin = "sharding", options = { cluster = "c", shard = "s" } }]'
-    with contextlib.ExitStack() as stack:
+    with workspace(build) as (stack, work):
         servers: list[Server] = []
-        tcp_ports: dict[str, int] = {}
         for name, options in (("sharded", service), ("plain", "")):
             listen = f"127.0.0.1:{free_port()}"
             raft = f'replication = {{ plugin = "raft", options.listen = "{listen}" }}'
-            server, ports = start_node(stack, build, work / name, f"{raft}\n{options}")
-            servers.append(server)
-            tcp_ports[name] = ports["tcp"]
+            servers.append(start_node(stack, build, work / name, f"{raft}\n{options}"))
             measure(servers[-1], "set", 64, 5 * KEYS)
-        for test, pipeline in (("get", 1), ("get", 16), ("set", 1), ("set", 16),
-                               ("tcp get", TCP_PIPELINE), ("tcp put", TCP_PIPELINE)):
-            results: dict[str, list[tuple[float, float]]] = {"sharded": [], "plain": []}
-            for number in range(rounds):
-                for server in servers[::-1] if number % 2 else servers:
-                    requests = 30_000 if pipeline == 1 else 200_000
-                    results[server.name].append(
-                        measure_tcp(build, server, tcp_ports[server.name], test)
-                        if test.startswith("tcp") else measure(server, test, pipeline, requests))
-            low, middle, high = statistics.quantiles(
-                ours[0] / other[0] for ours, other in zip(*results.values()))
-            rates, cpu = ([statistics.median(one[column] for one in each)
-                           for each in results.values()] for column in (0, 1))
-            print(f"| {test.upper()} | {pipeline} | {rates[0]:,.0f}/{rates[1]:,.0f} | "
-                  f"**{middle:.2f}** ({low:.2f}–{high:.2f}) | {cpu[0]:.2f}/{cpu[1]:.2f} |",
-                  flush=True)
+        for test, pipeline in (("get", 1), ("get", 16), ("set", 1), ("set", 16)):
+            requests = 30_000 if pipeline == 1 else 200_000
+            compare_costs(f"{test.upper()} | {pipeline}", servers,
+                          lambda server: measure(server, test, pipeline, requests), rounds)
+        for test in ("tcp get", "tcp put"):
+            compare_costs(f"{test.upper()} | {TCP_PIPELINE}", servers,
+                          lambda server: measure_tcp(build, server, test), rounds)
 
 
 class Writer(threading.Thread):
@@ -105,22 +91,14 @@ def start_shards(stack: contextlib.ExitStack, build: Path, work: Path) -> list[d
         build / "bin/kvctl", "--output", "json", "init", work / "cluster", "--shards", "2",
         "--nodes", "3", "--no-security", "--base-port", "24000"))["nodes"]
     for node in nodes:
-        process = stack.enter_context(subprocess.Popen(
-            [build / "bin/kvhost", "--config", node["config"]], stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL))
-        stack.callback(process.kill)
-    deadline = time.monotonic() + TIME_LIMIT_S
-    for node in nodes:
-        while subprocess.run([build / "bin/kvctl", "--endpoint", node["tcp"], "health"],
-                             capture_output=True, timeout=TIME_LIMIT_S).returncode != 0:
-            if time.monotonic() > deadline:
-                raise SystemExit("the cluster did not form")
-            time.sleep(0.1)
+        spawn(stack, build / "bin/kvhost", "--config", node["config"])
+    wait_until(lambda: all(succeeds(build / "bin/kvctl", "--endpoint", node["tcp"], "health")
+                           for node in nodes), "the cluster has formed")
     return nodes
 
 
-def measure_moves(build: Path, work: Path, rounds: int) -> None:
-    with contextlib.ExitStack() as stack:
+def measure_moves(build: Path, rounds: int) -> None:
+    with workspace(build) as (stack, work):
         first = start_shards(stack, build, work)[0]
         kvctl: list[str | Path] = [build / "bin/kvctl", "--endpoint", first["tcp"]]
         (work / "rows").write_text(
@@ -151,13 +129,9 @@ def measure_moves(build: Path, work: Path, rounds: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=Path)
-    parser.add_argument("--rounds", type=int, default=15)
-    arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
-        measure_routing(arguments.build, Path(folder), arguments.rounds)
-        measure_moves(arguments.build, Path(folder), arguments.rounds)
+    arguments = option_parser(__doc__, rounds=15).parse_args()
+    measure_routing(arguments.build, arguments.rounds)
+    measure_moves(arguments.build, arguments.rounds)
 
 
 if __name__ == "__main__":

@@ -13,12 +13,12 @@ import os
 import re
 import shutil
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-from security_rounds import TIME_LIMIT_S, free_port, output_of
+from rounds import workspace
+from servers import TIME_LIMIT_S, ask, free_port, output_of, spawn
 
 EVENTS = ("raw_syscalls:sys_enter", "syscalls:sys_enter_fdatasync", "sched:sched_switch")
 # jemalloc prints its totals when the process exits. Valkey's copy reads the second variable.
@@ -46,10 +46,6 @@ def valkey(work: Path) -> Servers:
 
 
 def find_leader(servers: Servers) -> int:
-    def ask(port: int, *words: str) -> bytes:
-        return subprocess.run(["redis-cli", "-p", str(port), *words], capture_output=True,
-                              timeout=TIME_LIMIT_S).stdout
-
     deadline = time.monotonic() + TIME_LIMIT_S
     while time.monotonic() < deadline:
         for _, port in servers:
@@ -61,20 +57,15 @@ def find_leader(servers: Servers) -> int:
 
 def start(stack: contextlib.ExitStack, servers: Servers,
           work: Path) -> list[subprocess.Popen[bytes]]:
-    log = stack.enter_context((work / "log").open("a"))
-    processes = []
-    for command, _ in servers:
-        processes.append(stack.enter_context(subprocess.Popen(
-            command, stdout=subprocess.DEVNULL, stderr=log, env=os.environ | STATISTICS)))
-        stack.callback(processes[-1].kill)
-    return processes
+    log = stack.enter_context((work / "log").open("ab"))
+    return [spawn(stack, *command, log=log, env=os.environ | STATISTICS) for command, _ in servers]
 
 
 def idle_cost(describe: Callable[[Path], Servers], parent: Path) -> list[float]:
     """Returns the mean of the servers: percent of one core, and wake-ups per second."""
-    with tempfile.TemporaryDirectory(dir=parent) as folder, contextlib.ExitStack() as stack:
-        servers = describe(Path(folder))
-        processes = start(stack, servers, Path(folder))
+    with workspace(parent) as (stack, work):
+        servers = describe(work)
+        processes = start(stack, servers, work)
         find_leader(servers)
 
         def totals() -> list[float]:
@@ -91,8 +82,7 @@ def idle_cost(describe: Callable[[Path], Servers], parent: Path) -> list[float]:
 def count(describe: Callable[[Path], Servers], parent: Path, clients: int,
           requests: int) -> list[float]:
     """Returns the totals of new servers: system calls, syncs, wake-ups and allocations."""
-    with tempfile.TemporaryDirectory(dir=parent) as folder, contextlib.ExitStack() as stack:
-        work = Path(folder)
+    with workspace(parent) as (stack, work):
         servers = describe(work)
         processes = start(stack, servers, work)
         # The filter keeps the last event only for a thread that sleeps, and so must be woken.

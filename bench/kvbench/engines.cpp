@@ -15,10 +15,6 @@ Engine engine(const fs::path& programs, const std::string& name) {
   };
   // The HyperClockCache is made for entries of one size.
   if (name == "rocksdb-blob") return with("rocksdb-release", {"KVBENCH_BLOBS=1", "KVBENCH_LRU=1"});
-  if (name == "rocksdb-lru") return with("rocksdb-release", {"KVBENCH_LRU=1"});
-  if (name == "rocksdb-tuned") {
-    return with("rocksdb-release", {"KVBENCH_TUNED=1", "MALLOC_CONF=thp:always"});
-  }
   if (name == "kvhost-history") return with("kvhost", {"KVBENCH_HISTORY=1"});
   if (name.starts_with("kvhost-")) {
     return with("kvhost", {"KVBENCH_POLICY=" + name.substr(name.find('-') + 1)});
@@ -28,12 +24,10 @@ Engine engine(const fs::path& programs, const std::string& name) {
 
 }  // namespace
 
-std::vector<Engine> find_engines(const fs::path& programs, std::vector<std::string> peers,
-                                 bool needs_lz4) {
+std::vector<Engine> find_engines(const fs::path& programs, std::vector<std::string> peers) {
   const bool wants_all = peers == std::vector<std::string>{"all"};
   if (wants_all || peers.empty()) {
-    peers = {"rocksdb-newest", "rocksdb-release", "rocksdb-debian"};
-    if (wants_all && !needs_lz4) peers.emplace_back("leveldb-debian");
+    peers = {"rocksdb-newest", "rocksdb-release"};
     std::erase_if(peers,
                   [&](const auto& name) { return !fs::exists(engine(programs, name).worker); });
     if (peers.empty())

@@ -19,6 +19,6 @@ struct Engine {
 // kvhost, then the peers: those named, for {"all"} the usual ones that were built, for none the
 // best RocksDB there is. Any program kvbench_worker_NAME in `programs` is the peer NAME.
 std::vector<Engine> find_engines(const std::filesystem::path& programs,
-                                 std::vector<std::string> peers, bool needs_lz4);
+                                 std::vector<std::string> peers);
 
 }  // namespace kvbench

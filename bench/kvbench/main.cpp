@@ -50,10 +50,8 @@ po::options_description describe(Arguments& to) {
   add("keys", po::value(&to.keys), "the number of keys in every row");
   add("dir", po::value(&to.directory), "create the databases under this directory (default: .)");
   add("peers", po::value(&to.peers),
-      "the engines to compare with: rocksdb-newest, rocksdb-release, rocksdb-debian (default: the "
-      "first of these that is built), leveldb-debian, or "
-      "all. RocksDB variants: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), "
-      "rocksdb-tuned (huge pages, a filter for memtables, a third job). kvhost with other "
+      "the engines to compare with: rocksdb-newest, rocksdb-release (default: the first of these "
+      "that is built), or all. RocksDB with BlobDB: rocksdb-blob. kvhost with other "
       "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. kvhost with a "
       "retention: kvhost-history. Any other NAME runs kvbench_worker_NAME from this program's "
       "directory");
@@ -98,7 +96,7 @@ int merge(const Arguments& given) {
 // The files are whole after every row: a run of hours may be cut short.
 int measure(const Arguments& given, const std::vector<Row>& rows) {
   const auto engines = find_engines(std::filesystem::canonical("/proc/self/exe").parent_path(),
-                                    split(given.peers), std::ranges::any_of(rows, &Row::lz4));
+                                    split(given.peers));
   Rounds rounds(given.directory, engines, given.rounds);
   const Machine machine = calibrate(rounds.directory().string());
   print_machine(machine);

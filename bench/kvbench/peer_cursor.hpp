@@ -1,4 +1,4 @@
-// The Cursor over an iterator of LevelDB or of RocksDB, whose methods have the same names.
+// The Cursor over an iterator of RocksDB.
 //
 // Threads:   one.
 // Lifetime:  owns the iterator; ends before its database.

@@ -69,11 +69,6 @@ rocksdb::Options best_options(const Settings& settings) {
   options.bytes_per_sync = uint64_t{1} << 20;
   // Its two stages help from two writers on; a single one only pays for them.
   options.enable_pipelined_write = settings.writers >= 2;
-  if (is_set("KVBENCH_TUNED")) {
-    options.max_background_jobs = 3;
-    options.memtable_whole_key_filtering = true;
-    options.memtable_prefix_bloom_size_ratio = 0.02;
-  }
   options.enable_blob_files = is_set("KVBENCH_BLOBS");
   options.enable_blob_garbage_collection = options.enable_blob_files;
   options.min_blob_size = 1024;

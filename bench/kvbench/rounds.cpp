@@ -54,7 +54,7 @@ std::string run_worker(const Engine& engine, const std::vector<std::string>& wor
 // read.
 bool may_be_shared(const fs::path& file) {
   const fs::path kind = file.extension();
-  return kind == ".sst" || kind == ".ldb" || kind == ".blob" ||
+  return kind == ".sst" || kind == ".blob" ||
          file.filename().string().starts_with("spare-");
 }
 

@@ -19,7 +19,7 @@ namespace kvhost::engine {
 namespace {
 
 // The kernel may keep what one call writes as one piece of memory (a large folio), and goes through
-// all of a piece for every small write into it and every sync: bench/micro/log_sync.cpp.
+// all of a piece for every small write into it and every sync.
 constexpr std::size_t kZeroChunk = std::size_t{16} << 10;
 
 // False where the file system cannot allocate ahead; writing the zeros does it.

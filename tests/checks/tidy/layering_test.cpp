@@ -55,8 +55,6 @@ const std::vector<Layer>& layers() {
        {sdk, "sdk/conformance", support, diagnosis, core, "host/include", net, "client/include", tls,
         "plugins/auth/static", "plugins/services/backup/remote", "plugins/transport-http/document"},
        {"openssl/"}},
-      // The microbenchmarks measure private classes.
-      {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
       // The minimal TCP client needs the codec.
       {"bench/kvbench/server", {sdk, support, "bench", "client/include", "client/wire"}, {}},
       {"bench", {sdk, support, core, "client/include"}, {}},

@@ -1,5 +1,4 @@
 if(TARGET kvhost_core)
   kvhost_add_test(test_memtable FOLDERS . LIBRARIES kvhost::core)
-  target_include_directories(test_memtable PRIVATE ${PROJECT_SOURCE_DIR}/core/src
-    ${PROJECT_SOURCE_DIR}/bench/micro)
+  target_include_directories(test_memtable PRIVATE ${PROJECT_SOURCE_DIR}/core/src)
 endif()

@@ -1,5 +1,4 @@
-// One suite over every candidate that the memtable's index was chosen from: each must behave as a
-// std::map of records does, or its figures mean nothing.
+// The memtable's index must behave as a std::map of records does.
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
@@ -7,8 +6,6 @@
 #include "base/arena.hpp"
 #include "memtable/radix_iterator.hpp"
 #include "memtable/radix_tree.hpp"
-#include "plain_btree.hpp"
-#include "skip_list.hpp"
 #include "unit/format/record_model.hpp"
 
 namespace kvhost::engine {
@@ -34,13 +31,12 @@ struct Radix : RadixTree {
   }
 };
 
-TEMPLATE_TEST_CASE("an index finds what a map finds, in a map's order", "", Radix, bench::SkipList,
-                   bench::PlainBtree) {
+TEST_CASE("an index finds what a map finds, in a map's order") {
   const uint64_t seed = random_seed();
   INFO("seed " << seed);
   Random random(seed);
   Arena arena;
-  TestType index(arena);
+  Radix index(arena);
   RecordModel model;
   std::vector<std::string> keys;
   for (SequenceNumber sequence = 1; sequence <= 4000; ++sequence) {

@@ -7,7 +7,7 @@ import (
 )
 
 // etcd's wal allocates its segments and does not write them. The first write to each block then changes the
-// file's extents, and a sync that must save those takes twice as long (bench/micro/log_sync.cpp). So the blocks
+// file's extents, and a sync that must save those takes twice as long. So the blocks
 // that the next saves will fill are written before, many with one sync.
 
 const (
