@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the tables of guarantees in docs/TESTING.md, and tests/gate/tests.txt, against the tests.
+"""Checks tests/GUARANTEES.md and tests/gate/tests.txt against the tests.
 
 Usage: check_test_names.py ROOT BUILD_DIR
 
@@ -45,7 +45,7 @@ def faults_of_name(name, mark, tests):
 
 def main():
     root, tests = Path(sys.argv[1]), list(list_tests(Path(sys.argv[2])))
-    tables = (root / "docs/TESTING.md").read_text().split("## Guarantees and their tests")[1]
+    tables = (root / "tests/GUARANTEES.md").read_text()
     rows = [row for row in re.findall(r"^\| (.*) \| (.*) \|$", tables, re.MULTILINE)
             if row != ("guarantee", "tests")]
     faults = []
