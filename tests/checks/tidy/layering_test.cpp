@@ -8,64 +8,13 @@
 #include <utility>
 #include <vector>
 
+#include "checks/tidy/layers.hpp"
 #include "checks/tidy/source_tree.hpp"
 
 namespace {
 
 bool starts_with(const std::string& text, const std::string& prefix) {
   return text.rfind(prefix, 0) == 0;
-}
-
-// What a layer may include besides its own files. The first row that matches a file applies.
-struct Layer {
-  std::string folder;
-  std::vector<std::string> may_include;
-  std::vector<std::string> banned_libraries;
-};
-
-const std::vector<Layer>& layers() {
-  static const std::string sdk = "sdk/include";
-  static const std::string core = "core/include";
-  static const std::string support = "lib/support/include";
-  static const std::string diagnosis = "lib/diagnosis/include";
-  static const std::string tls = "lib/tls/include";
-  static const std::string store = "lib/store/src";
-  static const std::string datadir = "lib/datadir/include";
-  static const std::string net = "lib/net/include";
-  static const std::vector<Layer> list = {
-      {"sdk", {}, {"boost/", "openssl/"}},
-      {"core", {sdk}, {"boost/", "openssl/"}},
-      {"lib/support", {sdk}, {"boost/", "openssl/"}},
-      {"lib/diagnosis", {sdk, support}, {"boost/asio", "openssl/"}},
-      {"lib/store", {sdk, support, diagnosis, core}, {"boost/asio", "openssl/"}},
-      {"lib/datadir", {sdk, support, diagnosis, core, store}, {"boost/asio", "openssl/"}},
-      {"lib/healing", {sdk, support, diagnosis, core, store, datadir}, {"boost/asio", "openssl/"}},
-      {"lib/tls", {sdk}, {"boost/"}},
-      {"lib/net", {sdk, support, tls}, {"openssl/"}},
-      {"lib/security",
-       {sdk, support, diagnosis, core, tls, store, net, "plugins/auth/static"},
-       {"openssl/"}},
-      {"host",
-       {sdk, support, diagnosis, core, tls, store, net, datadir, "lib/security/include",
-        "lib/healing/include"},
-       {"openssl/"}},
-      {"client", {sdk, support, tls}, {"openssl/"}},
-      {"kvctl/templates", {sdk}, {}},
-      {"kvctl",
-       {sdk, "sdk/conformance", support, diagnosis, core, "host/include", net, "client/include", tls,
-        "plugins/auth/static", "plugins/services/backup/remote", "plugins/transport-http/document"},
-       {"openssl/"}},
-      // The minimal TCP client needs the codec.
-      {"bench/kvbench/server", {sdk, support, "bench", "client/include", "client/wire"}, {}},
-      {"bench", {sdk, support, core, "client/include"}, {}},
-      {"plugins/transport-tcp", {sdk, "client/wire"}, {}},
-      {"plugins/services/sharding", {sdk, "client/include"}, {}},
-      {"plugins", {sdk}, {}},
-      {"examples/client-mirror", {sdk, "client/include"}, {}},
-      {"examples/engine-embedded", {sdk, core}, {}},
-      {"examples", {sdk}, {}},
-  };
-  return list;
 }
 
 const Layer* layer_of(const std::string& path) {
@@ -188,12 +137,13 @@ TEST_CASE("layering: inside the store, includes go to the left only") {
 
 TEST_CASE("layering: other libraries include only these headers of the store") {
   const std::set<std::string> offered = {
-      "access/access_policy.hpp",   "admin/backup_sources.hpp",       "admin/command_arguments.hpp",
-      "entry/store_facade.hpp",     "idempotency/request_record.hpp", "replica/members.hpp",
-      "replica/proposal_gate.hpp",  "replica/state_machine.hpp",      "request/activity_count.hpp",
-      "request/filter_chain.hpp",   "request/node_facts.hpp", "request/node_owners.hpp",          "request/ordering.hpp",
-      "request/pending_call.hpp",   "request/permissions.hpp",        "request/request_checks.hpp",
-      "request/store_counters.hpp", "runtime/executor_service.hpp",   "runtime/timer_service.hpp"};
+      "access/access_policy.hpp",     "admin/backup_sources.hpp",       "admin/command_arguments.hpp",
+      "entry/store_facade.hpp",       "idempotency/request_record.hpp", "replica/members.hpp",
+      "replica/proposal_gate.hpp",    "replica/replica_monitor.hpp",    "replica/state_machine.hpp",
+      "request/activity_count.hpp",   "request/filter_chain.hpp",       "request/node_facts.hpp",
+      "request/node_owners.hpp",      "request/ordering.hpp",           "request/pending_call.hpp",
+      "request/permissions.hpp",      "request/request_checks.hpp",     "request/store_counters.hpp",
+      "runtime/executor_service.hpp", "runtime/timer_service.hpp"};
   std::set<std::string> paths;
   for (const auto& file : sources()) paths.insert(file.path);
   std::set<std::string> used;

@@ -168,7 +168,8 @@ Answer reload_plugins(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("plugin-reload", text, {"name"}));
   KVHOST_TRY_ASSIGN(const auto name, arguments.text("name"));
   if (scope.core.node == nullptr) return not_attached("plugin-reload");
-  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->reloads.reload_plugins(name.value_or("")));
+  KVHOST_TRY_ASSIGN(const std::string answer,
+                    scope.core.node->reloads.reload_plugins(name.value_or("")));
   return json::parse(answer).as_object();
 }
 

@@ -95,7 +95,9 @@ void session_failed(void* self, uint64_t session) noexcept {
   detail::swallowed([&] {
     StoreParts& core = core_of(self);
     core.sessions.with_client(session, [&](const SessionClient& client) {
-      if (client.closed_on_failure != nullptr) core.node->access.disconnect(client.closed_on_failure);
+      if (client.closed_on_failure != nullptr) {
+        core.node->access.disconnect(client.closed_on_failure);
+      }
     });
   });
 }
