@@ -24,8 +24,11 @@ std::vector<std::string> row_of(const Member& member) {
             member.failure.message()};
   }
   const support::ClusterView& own = member.view();
+  // A strategy reports no role before it has joined, and "follower" would suggest a voter.
+  const bool is_outside = own.membership == "waiting" && member.role() == "follower";
+  const std::string role = is_outside ? "learner" : member.role();
   return {member.endpoint,           member.node(),
-          or_dash(member.role()),    own.term_text.value_or(or_dash(own.term)),
+          or_dash(role),             own.term_text.value_or(or_dash(own.term)),
           or_dash(own.commit_index), std::to_string(member.applied_index()),
           or_dash(own.last_index),   or_dash(member.leader())};
 }
