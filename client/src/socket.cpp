@@ -1,6 +1,5 @@
 #include "socket.hpp"
 
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -14,6 +13,7 @@
 #include <system_error>
 
 #include "kvhost/address.hpp"
+#include "kvhost/detail/connect_any.hpp"
 
 namespace kvhost::client {
 
@@ -49,17 +49,6 @@ Status wait_for(int descriptor, short events, Socket::Deadline deadline) {
   }
 }
 
-Status connect_one(const addrinfo& address, const Socket& socket, Socket::Deadline deadline) {
-  if (socket.descriptor() < 0) return failed("socket: " + system_text(errno));
-  if (::connect(socket.descriptor(), address.ai_addr, address.ai_addrlen) == 0) return {};
-  if (errno != EINPROGRESS) return failed(system_text(errno));
-  KVHOST_TRY(wait_for(socket.descriptor(), POLLOUT, deadline));
-  int error = 0;
-  socklen_t length = sizeof(error);
-  ::getsockopt(socket.descriptor(), SOL_SOCKET, SO_ERROR, &error, &length);
-  return error == 0 ? Status() : failed(system_text(error));
-}
-
 }  // namespace
 
 int poll_timeout(Socket::Deadline deadline) {
@@ -74,26 +63,15 @@ Socket::~Socket() {
 
 Result<Socket> Socket::connect(const std::string& endpoint, const Tls* tls, Deadline deadline) {
   KVHOST_TRY_ASSIGN(const auto parts, split(endpoint));
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* raw = nullptr;
-  const int code =
-      ::getaddrinfo(parts.host.c_str(), std::to_string(parts.port).c_str(), &hints, &raw);
-  if (code != 0) return failed(endpoint + ": " + ::gai_strerror(code));
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(raw, &::freeaddrinfo);
-  Status last = failed("the host name has no address");
-  for (const addrinfo* at = addresses.get(); at != nullptr; at = at->ai_next) {
-    Socket socket(::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    last = connect_one(*at, socket, deadline);
-    if (!last.is_ok()) continue;
-    const int on = 1;
-    ::setsockopt(socket.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    socket.link_ = tls == nullptr ? std::make_unique<Link>(socket.descriptor())
-                                  : tls->link(parts.host, socket.descriptor());
-    KVHOST_TRY(socket.shake_hands(deadline).with_context(endpoint));
-    return socket;
-  }
-  return last.with_context(endpoint);
+  auto connected = detail::connect_any(parts, deadline);
+  if (!connected) return connected.error().with_context(endpoint);
+  Socket socket(connected->release());
+  const int on = 1;
+  ::setsockopt(socket.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  socket.link_ = tls == nullptr ? std::make_unique<Link>(socket.descriptor())
+                                : tls->link(parts.host, socket.descriptor());
+  KVHOST_TRY(socket.shake_hands(deadline).with_context(endpoint));
+  return socket;
 }
 
 Status Socket::shake_hands(Deadline deadline) const {

@@ -1,10 +1,14 @@
 #include "transfer/redis_link.hpp"
 
+#include <fcntl.h>
+#include <netinet/tcp.h>
+
 #include <cerrno>
 #include <charconv>
 #include <regex>
 
 #include "invocation.hpp"
+#include "kvhost/detail/connect_any.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -56,7 +60,14 @@ Result<RedisLink> RedisLink::open(const RedisUrl& url, std::chrono::milliseconds
   RedisLink link;
   link.name_ = "Redis at " + printable(url.host) + " port " + std::to_string(url.port);
   const timeval limit{timeout.count() / 1000, timeout.count() % 1000 * 1000};
-  link.context_.reset(redisConnectWithTimeout(url.host.c_str(), url.port, limit));
+  // hiredis would spend the whole timeout on the name's first address.
+  auto socket = detail::connect_any({url.host, static_cast<uint16_t>(url.port)},
+                                    std::chrono::steady_clock::now() + timeout);
+  if (!socket) return socket.error().with_context(link.name_);
+  const int on = 1;
+  ::setsockopt(socket->get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  ::fcntl(socket->get(), F_SETFL, 0);  // hiredis expects a blocking socket.
+  link.context_.reset(redisConnectFd(socket->release()));
   if (link.context_ == nullptr) throw std::bad_alloc();
   if (link.context_->err != 0 || redisSetTimeout(link.context_.get(), limit) != REDIS_OK)
     return Status(StatusCode::CONNECTION_FAILED, link.name_ + ": " + link.context_->errstr);

@@ -1,10 +1,10 @@
 #include "node/mesh.hpp"
 
 #include <algorithm>
-#include <boost/asio/connect.hpp>
 #include <utility>
 
 #include "kvhost/listen.hpp"
+#include "node/connector.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstPause{20};
 constexpr std::chrono::milliseconds kLongestPause{1000};
+constexpr std::chrono::milliseconds kConnectTimeout{3000};
 constexpr std::chrono::milliseconds kAcceptPause{100};
 // Connections that have not said who they are, beside one link per peer.
 constexpr std::size_t kMostLinks = 256;
@@ -127,24 +128,13 @@ void Mesh::dial(const std::string& id) {
       [this, id, text, fail](error_code failure, const tcp::resolver::results_type& found) {
         if (is_closed_) return;
         if (failure || found.empty()) return fail(failure.message());
-        auto socket = std::make_shared<tcp::socket>(loop_);
-        auto limit = std::make_shared<asio::steady_timer>(loop_);
-        limit->expires_after(kLongestPause * 3);
-        limit->async_wait([socket](error_code stopped) {
-          error_code ignored;
-          if (!stopped) socket->close(ignored);
-        });
         // A name may have several addresses, and the node listen on one of them.
-        asio::async_connect(
-            *socket, found,
-            [this, id, text, fail, socket, limit](error_code refused, const tcp::endpoint&) {
-              limit->cancel();
-              if (is_closed_) return;
-              if (refused) return fail(refused.message());
-              if (const auto mine = dialers_.find(id); mine != dialers_.end()) {
-                adopt(std::move(*socket), true, text, id);
-              }
-            });
+        connect_to_any(loop_, found, kConnectTimeout,
+                       [this, id, text, fail](error_code refused, tcp::socket socket) {
+                         if (is_closed_) return;
+                         if (refused) return fail(refused.message());
+                         if (dialers_.contains(id)) adopt(std::move(socket), true, text, id);
+                       });
       });
 }
 

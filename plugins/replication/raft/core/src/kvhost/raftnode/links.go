@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"time"
 
 	"kvhost/etcd/rafthttp"
 	"kvhost/etcd/raftpb"
@@ -56,7 +55,7 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		return there, nil
 	}
 	n := l.n
-	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: time.Second, ID: rafthttp.ID(n.raftID),
+	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: dialTimeout, ID: rafthttp.ID(n.raftID),
 		URLs:      rafthttp.MustNewURLs([]string{n.config.url(n.peerAddress())}),
 		ClusterID: rafthttp.ID(n.identity.transportCluster()), Raft: &raftPort{n, l.r, key},
 		ServerStats: rafthttp.NewServerStats("", ""), LeaderStats: l.stats, ErrorC: l.r.errorc}
@@ -79,7 +78,7 @@ func (l *links) open(key uint64, name string) (*link, error) {
 func (n *Node) configureClient(client *http.Transport, node string) {
 	client.Proxy = nil // peers are reached directly, whatever HTTP_PROXY says
 	// etcd puts its timeouts into Dial. 3.5 also sets DialContext, which would take precedence.
-	client.DialContext = nil
+	client.Dial, client.DialContext = dialAnyAddress(client.Dial), nil
 	if n.config.tls() {
 		n.peerTLS.secure(client, node)
 	}
@@ -206,7 +205,7 @@ func (c *clients) to(node string) (*http.Client, error) {
 	if there := c.all[node]; there != nil {
 		return there, nil
 	}
-	trip, err := rafthttp.NewRoundTripper(rafthttp.TLSInfo{}, time.Second)
+	trip, err := rafthttp.NewRoundTripper(rafthttp.TLSInfo{}, dialTimeout)
 	if err != nil {
 		return nil, &Error{CodeInternal, "cannot set up the connection to a peer: " + err.Error()}
 	}
