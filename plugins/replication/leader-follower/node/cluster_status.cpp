@@ -89,7 +89,7 @@ void ClusterNode::refresh_view() {
   if (replica.role() == Role::kLeader) view["lacks_quorum"] = replica.lacks_quorum(last_view_);
   if (replica.is_corrupt()) view["corruption"] = replica.corruption().message();
   json::array peers;
-  for (const auto& member : replica.others()) {
+  for (const auto& member : replica.targets()) {
     peers.push_back(peer_json(replica, member, *mesh_));
   }
   view["peers"] = std::move(peers);

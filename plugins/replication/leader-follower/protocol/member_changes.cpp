@@ -37,7 +37,7 @@ void MemberChanges::add(Origin origin, Member member, Nanos now, Actions& out) {
   }
   for (const Member& other : log_.members().nodes) {
     const bool is_running = other.key() == peers_.self() || peers_.is_usable(other.key());
-    if (!is_running || other.address != member.address) continue;
+    if (!is_running || settings_.address_of(other) != member.address) continue;
     return refuse_change(StatusCode::INVALID_ARGUMENT,
                          member.address + " is the address of " + other.id);
   }

@@ -410,9 +410,7 @@ std::vector<Member> Replica::others() const {
 
 std::vector<Member> Replica::targets() const {
   std::vector<Member> all = others();
-  for (Member& member : all) {
-    if (const Member* const listed = settings_.members.find(member.key())) member = *listed;
-  }
+  for (Member& member : all) member.address = settings_.address_of(member);
   return all;
 }
 

@@ -58,6 +58,12 @@ struct ReplicaSettings {
   // Whether the host has found that the log may lack acknowledged entries. It may be empty.
   std::function<bool()> is_rolled_back;
   uint64_t seed = 1;
+
+  // The file comes before the log, so that a member can move by a change of the files.
+  std::string address_of(const Member& member) const {
+    const Member* const listed = members.find(member.key());
+    return listed != nullptr ? listed->address : member.address;
+  }
 };
 
 struct Recovered {
