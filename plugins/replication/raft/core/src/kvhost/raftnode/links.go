@@ -22,8 +22,9 @@ type links struct {
 	r     *runningRaft
 	stats *rafthttp.LeaderStats
 
-	mu  sync.RWMutex
-	all map[uint64]*link // by member; without TLS the only one is at 0
+	mu      sync.RWMutex
+	all     map[uint64]*link   // by member; without TLS the only one is at 0
+	detours map[uint64]*detour // by member
 }
 
 type link struct {
@@ -32,7 +33,8 @@ type link struct {
 }
 
 func newLinks(n *Node, r *runningRaft) (*links, error) {
-	l := &links{n: n, r: r, stats: rafthttp.NewLeaderStats(raftIDText(n.raftID)), all: map[uint64]*link{}}
+	l := &links{n: n, r: r, stats: rafthttp.NewLeaderStats(raftIDText(n.raftID)), all: map[uint64]*link{},
+		detours: map[uint64]*detour{}}
 	if n.config.tls() {
 		return l, nil
 	}
@@ -54,6 +56,16 @@ func (l *links) open(key uint64, name string) (*link, error) {
 	if there := l.all[key]; there != nil {
 		return there, nil
 	}
+	t, err := l.newTransport(key, name)
+	if err != nil {
+		return nil, err
+	}
+	made := &link{t, t.Handler()}
+	l.all[key] = made
+	return made, nil
+}
+
+func (l *links) newTransport(key uint64, name string) (*rafthttp.Transport, error) {
 	n := l.n
 	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: dialTimeout, ID: rafthttp.ID(n.raftID),
 		URLs:      rafthttp.MustNewURLs([]string{n.config.url(n.peerAddress())}),
@@ -70,9 +82,7 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		}
 		n.configureClient((*http.Transport)(client.UnsafePointer()), name)
 	}
-	made := &link{t, t.Handler()}
-	l.all[key] = made
-	return made, nil
+	return t, nil
 }
 
 func (n *Node) configureClient(client *http.Transport, node string) {
@@ -133,7 +143,7 @@ func (l *links) send(messages []raftpb.Message) {
 			end++
 		}
 		if to := l.find(messages[begin].To); to != nil && messages[begin].To != 0 {
-			to.transport.Send(messages[begin:end])
+			to.transport.Send(l.divert(messages[begin:end]))
 		}
 		begin = end
 	}
@@ -161,6 +171,9 @@ func (l *links) serve(w http.ResponseWriter, r *http.Request) {
 	l.n.lookAtMember(from)
 	stream := &messageStream{ResponseWriter: w}
 	defer stream.close()
+	if path.Base(path.Dir(r.URL.Path)) == "message" { // The other stream carries only appends.
+		defer l.openDetour(from, stream)()
+	}
 	by.handler.ServeHTTP(stream, r)
 }
 

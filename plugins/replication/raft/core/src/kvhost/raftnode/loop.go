@@ -143,6 +143,7 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 		n.roleMoved(r, rd.SoftState)
 	}
 	for _, state := range rd.ReadStates {
+		state.Index = r.readIndex(state.Index)
 		n.moves.readable(state)
 	}
 	saved, _, _ := r.log.InitialState()
@@ -194,7 +195,7 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 		}
 	}
 	if count := len(rd.CommittedEntries); count > 0 {
-		r.commit = rd.CommittedEntries[count-1].Index
+		r.setCommit(&rd.CommittedEntries[count-1])
 		r.applier.committed(r.commit)
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
@@ -228,6 +229,8 @@ func (n *Node) sendMessages(r *runningRaft, messages []raftpb.Message) {
 			}
 		case raftpb.MsgAppResp:
 			shortenProbing(m, r.node.BasicStatus().Commit)
+		case raftpb.MsgReadIndexResp:
+			m.Index = r.readIndex(m.Index)
 		case raftpb.MsgVote, raftpb.MsgVoteResp:
 			n.attachReport(m)
 		}
@@ -332,7 +335,7 @@ func (n *Node) takeSnapshot(r *runningRaft, rd raft.Ready) {
 	at := configuration{index: meta.Index, conf: meta.ConfState, members: members}
 	r.history.all = []configuration{at}
 	n.confMoved(r, at)
-	r.commit = meta.Index
+	r.setCommit(&raftpb.Entry{Index: meta.Index})
 	r.applier.committed(meta.Index)
 }
 

@@ -356,9 +356,11 @@ func (m *moves) sendRead(r *runningRaft, read *readBatch, now time.Time) {
 	status := r.node.BasicStatus()
 	if read.leader && status.RaftState == raft.StateLeader {
 		// Without a quorum: only a leader that has committed in its term knows what is committed.
-		if term, err := r.log.Term(status.Commit); err == nil && term == status.Term {
-			m.answered(read.id, status.Commit)
-			m.tell(func() { m.n.host.ReadsReady(read.id, status.Commit) })
+		// No node has heard yet of what raft has committed beyond r.commit in this round.
+		if term, err := r.log.Term(r.commit); err == nil && term == status.Term {
+			index := r.wholeCommit.Load()
+			m.answered(read.id, index)
+			m.tell(func() { m.n.host.ReadsReady(read.id, index) })
 		}
 		return
 	}

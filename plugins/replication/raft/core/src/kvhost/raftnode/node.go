@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -108,6 +109,8 @@ type runningRaft struct {
 	snapshots *snapshots  // its own locks
 	notices   *commitNotices
 	windows   sendWindows
+
+	wholeCommit atomic.Uint64 // commit, or the index before the batch that it divides; any goroutine may read it
 
 	heartbeatReplies map[uint64]raftpb.Message // the newest of each follower in this round
 	hasLostEntries   bool                      // raft gets no ticks and no messages any more
@@ -394,7 +397,7 @@ func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, erro
 		}
 	}
 	r.history.add(at)
-	r.commit = snapshot.Metadata.Index
+	r.setCommit(&raftpb.Entry{Index: snapshot.Metadata.Index})
 	applied, isFounding, err := firstApplied(n.config.dir(), n.host.Applied(), n.identity, log)
 	if err != nil {
 		return nil, err

@@ -133,6 +133,8 @@ func (n *Node) listen() error {
 		err := raw.Control(func(fd uintptr) {
 			failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT,
 				int(rafthttp.ConnWriteTimeout/time.Millisecond))
+			// Without this limit, a large write would seem finished while megabytes still block its stream.
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, 2*streamBuffer)
 		})
 		if err == nil {
 			err = failed

@@ -213,7 +213,7 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	}
 	s.LeaderCommitIndex = n.leaderCommit.within(leaderCommitInterval + n.config.ElectionTimeout)
 	if n.role == roleLeader {
-		s.LeaderCommitIndex = commit
+		s.LeaderCommitIndex = r.wholeCommit.Load()
 	}
 	s.LacksQuorum = n.lead == 0
 	if s.Obstacle == "" {

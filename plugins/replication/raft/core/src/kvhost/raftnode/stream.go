@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
+	"time"
 )
 
 // A write to the log of many clients fits, and so travels at once.
@@ -18,6 +20,8 @@ type messageStream struct {
 	http.ResponseWriter
 	conn net.Conn // nil until the answer has begun, and when it is a refusal
 	out  *bufio.Writer
+
+	largeWriteAt atomic.Pointer[time.Time] // when the large write in progress began, or nil
 }
 
 func (s *messageStream) WriteHeader(status int) {
@@ -45,7 +49,18 @@ func (s *messageStream) Write(bytes []byte) (int, error) {
 	if s.out == nil {
 		return s.ResponseWriter.Write(bytes)
 	}
+	if len(bytes) > streamBuffer {
+		now := time.Now()
+		s.largeWriteAt.Store(&now)
+		defer s.largeWriteAt.Store(nil)
+	}
 	return s.out.Write(bytes)
+}
+
+// isBlocked may be called by any goroutine.
+func (s *messageStream) isBlocked() bool {
+	began := s.largeWriteAt.Load()
+	return began != nil && time.Since(*began) > blockedAfter
 }
 
 func (s *messageStream) Flush() {
