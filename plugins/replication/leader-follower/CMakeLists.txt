@@ -9,7 +9,7 @@ add_library(kvhost_leader_follower_protocol STATIC
   protocol/peers.cpp protocol/read_rounds.cpp protocol/replica.cpp protocol/replica_log.cpp
   protocol/replicator.cpp protocol/requests.cpp protocol/roles.cpp protocol/storage.cpp
   protocol/voter.cpp protocol/common_base.cpp protocol/host_contact.cpp
-  wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp)
+  wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp wire/outbox.cpp)
 kvhost_unity(kvhost_leader_follower_protocol)
 target_include_directories(kvhost_leader_follower_protocol PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(kvhost_leader_follower_protocol

@@ -1,2 +1,2 @@
-# Membership, identity, readiness and clocks.
+# Membership, identity, readiness, clocks, addresses and slow links.
 kvhost_add_python_tests()

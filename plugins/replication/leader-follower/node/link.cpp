@@ -13,7 +13,6 @@ using boost::system::error_code;
 namespace {
 
 constexpr std::size_t kReadBytes = 256 << 10;
-constexpr std::size_t kKeptBytes = std::size_t{4} << 20;
 
 // What begins like another protocol begins no frame: that would be too long.
 Status check_protocol(std::string_view bytes) {
@@ -43,6 +42,7 @@ Link::Link(boost::asio::io_context& loop, std::shared_ptr<Stream> stream, bool i
       address_(std::move(address)),
       timer_(loop),
       reader_(kMaxHelloBytes),
+      piece_reader_(settings.max_frame_bytes),
       room_(kReadBytes),
       heard_(std::chrono::steady_clock::now()) {}
 
@@ -52,65 +52,35 @@ void Link::open() {
     if (self->is_closed_) return;
     if (!shaken.is_ok()) return self->close(shaken);
     const Hello own = self->callbacks_.own_hello();
-    self->append_frame(kHelloFrame, own.encode());
-    self->append_frame(kPingFrame, own.encode_ping());
+    self->outbox_.add_frame(kHelloFrame, own.encode());
+    self->outbox_.add_frame(kPingFrame, own.encode_ping());
     self->write();
     self->read();
   });
 }
 
-void Link::append_frame(uint8_t type, std::string_view payload) {
-  FrameWriter frame(outgoing_, type);
-  outgoing_.append(payload);
-  frame.finish();
-}
-
 void Link::send(const Message& message) {
   if (!is_up_ || is_closed_) return;
-  if (queued_bytes() > settings_.max_output_bytes + 2 * largest_slice_bytes_) {
+  if (queued_bytes() > settings_.max_output_bytes + 2 * outbox_.largest_slice_bytes()) {
     return close(Status(StatusCode::OVERLOADED, "the peer is not reading the data sent to it"));
   }
-  FrameWriter frame(outgoing_, type_of(message));
-  std::vector<Splice> splices;
-  encode(message, outgoing_, &splices);
-  frame.finish(splices);
-  if (!splices.empty()) {
-    const Slice own = Slice::of(std::exchange(outgoing_, std::string()));
-    sliced_bytes_ += own.bytes.size();
-    std::size_t at = 0;
-    for (Splice& splice : splices) {
-      sliced_bytes_ += splice.slice.bytes.size();
-      largest_slice_bytes_ = std::max<uint64_t>(largest_slice_bytes_, splice.slice.bytes.size());
-      slices_.push_back({own.owner, own.bytes.substr(at, splice.at - at)});
-      slices_.push_back(std::move(splice.slice));
-      at = splice.at;
-    }
-    if (at < own.bytes.size()) slices_.push_back({own.owner, own.bytes.substr(at)});
-  }
+  outbox_.add(message);
   write();
 }
 
 void Link::write() {
-  if (is_writing_ || is_closed_ || queued_bytes() == 0) return;
-  is_writing_ = true;
-  if (slices_.empty()) writing_.swap(outgoing_);
-  const std::string_view bytes = slices_.empty() ? writing_ : slices_.front().bytes;
+  if (outbox_.is_writing() || is_closed_ || queued_bytes() == 0) return;
+  const std::string_view bytes = outbox_.begin_write();
   stream_->write(
       boost::asio::buffer(bytes.data(), bytes.size()),
       [self = shared_from_this()](error_code failure, std::size_t) { self->written(failure); });
 }
 
 void Link::written(error_code failure) {
-  is_writing_ = false;
-  if (writing_.empty()) {
-    sliced_bytes_ -= slices_.front().bytes.size();
-    slices_.pop_front();
-  }
-  writing_.clear();
-  if (writing_.capacity() > kKeptBytes) writing_.shrink_to_fit();
+  outbox_.end_write();
   if (is_closed_) return;
   if (failure) return close({StatusCode::CONNECTION_FAILED, failure.message()});
-  if (closes_after_write_ && outgoing_.empty()) return close(farewell_);
+  if (closes_after_write_ && queued_bytes() == 0) return close(farewell_);
   write();
 }
 
@@ -127,16 +97,20 @@ void Link::read() {
                            return self->close(known);
                          }
                        }
-                       self->reader_.feed(got);
-                       for (;;) {
-                         auto frame = self->reader_.next();
-                         if (!frame) return self->close(frame.error());
-                         if (!frame->has_value()) break;
-                         self->take(**frame);
-                         if (self->is_closed_) return;
-                       }
-                       self->read();
+                       self->feed(self->reader_, got, &Link::take);
+                       if (!self->is_closed_) self->read();
                      });
+}
+
+void Link::feed(FrameReader& reader, std::string_view bytes,
+                void (Link::*take_frame)(const Frame&)) {
+  reader.feed(bytes);
+  while (!is_closed_) {
+    auto frame = reader.next();
+    if (!frame) return close(frame.error());
+    if (!frame->has_value()) return;
+    (this->*take_frame)(**frame);
+  }
 }
 
 void Link::take(const Frame& frame) {
@@ -171,6 +145,11 @@ void Link::take(const Frame& frame) {
                                                   std::to_string(frame.type) +
                                                   " before the handshake completed"});
   }
+  if (frame.type == kPieceFrame) return feed(piece_reader_, *frame.payload, &Link::take_message);
+  take_message(frame);
+}
+
+void Link::take_message(const Frame& frame) {
   auto message = decode(frame.type, frame.payload, 0);
   if (!message) return close(message.error());
   callbacks_.on_message(*this, std::move(*message));
@@ -184,7 +163,7 @@ void Link::take_report() {
 void Link::judge() {
   is_judged_ = true;
   const Status verdict = callbacks_.on_hello(*this, hello_);
-  append_frame(kVerdictFrame, encode_verdict(verdict));
+  outbox_.add_frame(kVerdictFrame, encode_verdict(verdict));
   if (verdict.is_ok()) {
     is_admitted_ = true;
   } else {
@@ -198,6 +177,7 @@ void Link::judge() {
 void Link::maybe_up() {
   if (!is_admitted_ || !has_admission_ || is_up_) return;
   reader_.set_max_payload_bytes(settings_.max_frame_bytes);
+  if (hello_.peer.details && hello_.peer.details->accepts_pieces) outbox_.use_pieces();
   is_up_ = true;
   callbacks_.on_up(*this);
 }
@@ -213,7 +193,7 @@ void Link::watch() {
           {StatusCode::CONNECTION_FAILED, "timed out waiting for data from the peer"});
     }
     if (self->is_up_) {
-      self->append_frame(kPingFrame, self->callbacks_.own_hello().encode_ping());
+      self->outbox_.add_frame(kPingFrame, self->callbacks_.own_hello().encode_ping());
       self->write();
     }
     // A level 1 node sends no reports, and the cluster's level may have risen.

@@ -7,7 +7,6 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -18,6 +17,7 @@
 #include "protocol/messages.hpp"
 #include "wire/frame.hpp"
 #include "wire/hello.hpp"
+#include "wire/outbox.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -49,7 +49,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void close(Status why);
   bool is_up() const { return is_up_; }
   bool is_client() const { return is_client_; }
-  uint64_t queued_bytes() const { return sliced_bytes_ + writing_.size() + outgoing_.size(); }
+  uint64_t queued_bytes() const { return outbox_.bytes(); }
   bool is_closed() const { return is_closed_; }
   const Hello& hello() const { return hello_; }
   NodeKey key() const { return hello_.peer.key(); }
@@ -59,13 +59,14 @@ class Link : public std::enable_shared_from_this<Link> {
  private:
   void read();
   void write();
+  void feed(FrameReader& reader, std::string_view bytes, void (Link::*take_frame)(const Frame&));
   void take(const Frame& frame);
+  void take_message(const Frame& frame);
   void judge();
   void written(boost::system::error_code failure);
   void take_report();
   void maybe_up();
   void watch();
-  void append_frame(uint8_t type, std::string_view payload);
 
   std::shared_ptr<Stream> stream_;
   const bool is_client_;
@@ -74,20 +75,15 @@ class Link : public std::enable_shared_from_this<Link> {
   const std::string address_;
   boost::asio::steady_timer timer_;
   FrameReader reader_;
+  FrameReader piece_reader_;
   std::vector<char> room_;
-  // Large batches are shared with the log instead of being copied. They precede `outgoing_`.
-  std::deque<Slice> slices_;
-  uint64_t sliced_bytes_ = 0;
-  uint64_t largest_slice_bytes_ = 0;
-  std::string outgoing_;
-  std::string writing_;
+  Outbox outbox_;
   Hello hello_;
   bool has_hello_ = false;
   bool is_judged_ = false;
   bool is_admitted_ = false;    // by us
   bool has_admission_ = false;  // of the peer
   bool is_up_ = false;
-  bool is_writing_ = false;
   bool is_closed_ = false;
   bool closes_after_write_ = false;
   Status farewell_;

@@ -1,5 +1,7 @@
 #include "node/mesh.hpp"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -20,6 +22,9 @@ constexpr std::chrono::milliseconds kConnectTimeout{3000};
 constexpr std::chrono::milliseconds kAcceptPause{100};
 // Connections that have not said who they are, beside one link per peer.
 constexpr std::size_t kMostLinks = 256;
+// Nothing can overtake what the kernel has accepted, and by default it accepts megabytes. This
+// limit does not apply to the bytes in flight.
+constexpr int kUnsentBytes = 128 << 10;
 
 }  // namespace
 
@@ -144,6 +149,8 @@ void Mesh::adopt(tcp::socket socket, bool is_client, const std::string& address,
                  const std::string& expected_id) {
   error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
+  ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes,
+               sizeof(kUnsentBytes));
   Link::Callbacks callbacks;
   callbacks.own_hello = callbacks_.own_hello;
   callbacks.on_report = callbacks_.on_report;

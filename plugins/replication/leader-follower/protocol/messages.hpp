@@ -24,6 +24,7 @@ struct Append {
   uint64_t commit = 0;
   uint64_t sent_ns = 0;  // the leader's clock; comes back in the reply
   std::vector<Entry> entries;
+  bool may_overtake = false;  // for the sender's link; it is not transmitted
 };
 
 struct AppendReply {

@@ -68,6 +68,7 @@ PeerHello Peers::own_hello(const std::string& advertise, bool is_corrupt) const 
   details.is_seed = storage_.is_fresh() && settings_.is_seed;
   details.is_corrupt = is_corrupt;
   details.serves_rebuilds = true;
+  details.accepts_pieces = true;
   details.is_rejoining = storage_.is_fresh() && settings_.is_rejoining;
   details.last = log_.last();
   if (storage_.is_fresh()) {

@@ -67,6 +67,11 @@ class Peers {
   bool is_congested(NodeKey peer) const {
     return settings_.queued_bytes && settings_.queued_bytes(peer) >= settings_.window_bytes;
   }
+  // Whether so much waits for the link that a heartbeat behind it could be late.
+  bool has_backlog(NodeKey peer) const {
+    constexpr uint64_t kBacklogBytes = 64 << 10;
+    return settings_.queued_bytes && settings_.queued_bytes(peer) > kBacklogBytes;
+  }
 
   // ---- links; `leader` is the leader that this node knows, or 0
   PeerHello own_hello(const std::string& advertise, bool is_corrupt) const;

@@ -89,6 +89,7 @@ struct PeerDetails {
   // As a leader, it sends a checkpoint on request, and keeps sending entries. Since 0.6.0.
   bool serves_rebuilds = false;
   bool is_rejoining = false;  // as in ReplicaSettings. Since 0.6.0.
+  bool accepts_pieces = false;  // as in wire/outbox.hpp. Since 0.6.0.
 };
 
 // What a peer says of itself when a link is made.

@@ -109,6 +109,20 @@ void Replicator::feed(NodeKey key, Peer& link, Nanos now, Actions& out) {
   if (!has_sent && (is_due || peer.sent_commit < applier_.applied_index())) {
     send_entries(key, peer, {}, now, out);
   }
+  overtake_backlog(key, peer, now, out);
+}
+
+// An ordinary heartbeat names the last entry that was sent, so that the follower reports a gap, and
+// it must stay behind that entry. This one names an entry that the follower already has.
+void Replicator::overtake_backlog(NodeKey key, Progress& peer, Nanos now, Actions& out) {
+  if (now - peer.last_overtaken < settings_.heartbeat || peer.match < log_.base().index ||
+      !peers_.has_backlog(key)) {
+    return;
+  }
+  peer.last_overtaken = now;
+  Append message = append_after(key, peer.match, {}, now);
+  message.may_overtake = true;
+  out.send(key, std::move(message));
 }
 
 void Replicator::log_read(uint64_t ticket, std::vector<Entry>& entries, Nanos now, Actions& out) {
@@ -120,11 +134,8 @@ void Replicator::log_read(uint64_t ticket, std::vector<Entry>& entries, Nanos no
   }
 }
 
-void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> entries, Nanos now,
-                              Actions& out) {
-  uint64_t before = peer.next - 1;
-  // While a checkpoint travels there is nothing that the peer could be asked for.
-  if (before < log_.base().index) before = log_.base().index;
+Append Replicator::append_after(NodeKey key, uint64_t before, std::vector<Entry> entries,
+                                Nanos now) const {
   KVHOST_INVARIANT(before <= log_.last_index(), "a follower's stream is ahead of the leader's log");
   Append message;
   message.epoch = epoch_;
@@ -141,6 +152,14 @@ void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> en
   KVHOST_INVARIANT(message.commit <= log_.commit_index(),
                    "a leader announces an uncommitted index");
   message.sent_ns = now;
+  message.entries = std::move(entries);
+  return message;
+}
+
+void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> entries, Nanos now,
+                              Actions& out) {
+  // While a checkpoint travels there is nothing that the peer could be asked for.
+  const uint64_t before = std::max(peer.next - 1, log_.base().index);
   if (!entries.empty()) {
     uint64_t bytes = 0;
     for (const auto& entry : entries) bytes += entry.payload.bytes.size();
@@ -149,10 +168,9 @@ void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> en
     peer.in_flight.emplace_back(entries.back().index, bytes);
     peer.in_flight_bytes += bytes;
   }
-  message.entries = std::move(entries);
   peer.last_sent = now;
   peer.sent_commit = applier_.applied_index();
-  out.send(key, std::move(message));
+  out.send(key, append_after(key, before, std::move(entries), now));
 }
 
 Status Replicator::on_append_reply(NodeKey from, const AppendReply& message, Nanos now) {
@@ -210,6 +228,8 @@ void Replicator::on_rebuild_ask(NodeKey from, Nanos now, Actions& out) {
 
 void Replicator::tick(Nanos now) {
   for (auto& [key, peer] : progress_) {
+    // Entries that have not left this node cannot have been lost.
+    if (peers_.has_backlog(key)) peer.last_progress = now;
     const bool is_stuck = !peer.in_flight.empty() && peer.is_streaming &&
                           now - peer.last_progress > settings_.resend_after;
     if (!is_stuck) continue;

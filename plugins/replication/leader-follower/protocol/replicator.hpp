@@ -45,7 +45,7 @@ class Replicator {
   Status on_append_reply(NodeKey from, const AppendReply& message, Nanos now);
   // A corrupt follower asks for a checkpoint, and keeps acknowledging entries during the copy.
   void on_rebuild_ask(NodeKey from, Nanos now, Actions& out);
-  // Restarts the streams that have made no progress for `resend_after`.
+  // Restarts the streams that have made no progress for `resend_after` since their link was busy.
   void tick(Nanos now);
 
  private:
@@ -56,6 +56,7 @@ class Replicator {
     uint64_t next = 1;
     uint64_t sent_commit = 0;
     Nanos last_sent = 0;
+    Nanos last_overtaken = 0;
     Nanos last_progress = 0;
     uint64_t reading_ticket = 0;                          // entries are being read for it
     std::deque<std::pair<uint64_t, uint64_t>> in_flight;  // last index, bytes
@@ -68,6 +69,8 @@ class Replicator {
   void feed(NodeKey key, Peer& link, Nanos now, Actions& out);
   void send_entries(NodeKey key, Progress& peer, std::vector<Entry> entries, Nanos now,
                     Actions& out);
+  void overtake_backlog(NodeKey key, Progress& peer, Nanos now, Actions& out);
+  Append append_after(NodeKey key, uint64_t before, std::vector<Entry> entries, Nanos now) const;
 
   const ReplicaSettings& settings_;
   Storage& storage_;

@@ -26,6 +26,8 @@ inline constexpr std::size_t kFrameHeadBytes = 12;
 inline constexpr uint8_t kHelloFrame = 0x40;
 inline constexpr uint8_t kVerdictFrame = 0x41;
 inline constexpr uint8_t kPingFrame = 0x42;
+// The payloads of these frames form a second stream of frames; see wire/outbox.hpp.
+inline constexpr uint8_t kPieceFrame = 0x43;
 
 struct Frame {
   uint8_t type = 0;

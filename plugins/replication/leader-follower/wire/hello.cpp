@@ -62,6 +62,7 @@ std::string Hello::encode_ping() const {
     out.u8(*has_leader ? 1 : 0);
     out.u8(peer.details->serves_rebuilds ? 1 : 0);
     out.u8(peer.details->is_rejoining ? 1 : 0);
+    out.u8(peer.details->accepts_pieces ? 1 : 0);
   }
   return bytes;
 }
@@ -87,6 +88,7 @@ Status Hello::decode_ping(std::string_view payload) {
   if (in.left() != 0) details.has_leader = in.u8("has leader") == 1;
   if (in.left() != 0) details.serves_rebuilds = in.u8("serves rebuilds") == 1;
   if (in.left() != 0) details.is_rejoining = in.u8("is rejoining") == 1;
+  if (in.left() != 0) details.accepts_pieces = in.u8("accepts pieces") == 1;
   in.raw("fields of later releases", in.left());
   return in.finish("ping");
 }
