@@ -9,7 +9,7 @@ INSTALL = "run scripts/install-test-tools"
 
 
 def program(name):
-    if path := shutil.which(name, path=TOOLS / "usr/bin") or shutil.which(name):
+    if path := shutil.which(name, path=f"{TOOLS}/usr/bin:{TOOLS}/usr/sbin") or shutil.which(name):
         return path
     raise unittest.SkipTest(f"{name} is not installed; {INSTALL}")
 
