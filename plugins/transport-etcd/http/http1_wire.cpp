@@ -20,7 +20,7 @@ std::string lower_case(std::string_view text) {
 
 void append_status_line(std::string& out, int status, std::string_view content_type) {
   out.append("HTTP/1.1 ").append(std::to_string(status)).append(" ").append(reason_phrase(status));
-  out.append("\r\nContent-Type: ").append(content_type).append("\r\n");
+  out.append("\r\nContent-Type: ").append(content_type).append("\r\nCache-Control: no-store\r\n");
 }
 
 }  // namespace

@@ -271,6 +271,7 @@ void Http2Wire::submit_response(Exchange& exchange) {
   const std::string status = std::to_string(exchange.status);
   std::vector<nghttp2_nv> headers = {header_of(":status", status),
                                      header_of("content-type", exchange.content_type)};
+  if (!exchange.head.is_grpc) headers.push_back(header_of("cache-control", "no-store"));
   if (!exchange.retry_after.empty())
     headers.push_back(header_of("retry-after", exchange.retry_after));
   if (exchange.head.method == "HEAD") exchange.output = {};

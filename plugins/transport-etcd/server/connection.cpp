@@ -29,8 +29,10 @@ void Connection::on_open(const NetPeer& peer) {
   // The protocol is not known yet. A gRPC client fails on this text and tries again.
   const std::string why =
       peer.refusal.empty() ? "the node has reached max_connections" : std::string(peer.refusal);
-  send("HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: " +
-       std::to_string(why.size() + 1) + "\r\n\r\n" + why + "\n");
+  send(
+      "HTTP/1.1 503 Service Unavailable\r\nCache-Control: no-store\r\nConnection: close\r\n"
+      "Content-Length: " +
+      std::to_string(why.size() + 1) + "\r\n\r\n" + why + "\n");
   close();
 }
 

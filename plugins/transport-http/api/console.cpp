@@ -35,7 +35,6 @@ void show_console_file(const ExchangePtr& exchange) {
   response.add("Content-Security-Policy", kConsolePolicy);
   response.add("X-Content-Type-Options", "nosniff");
   response.add("Referrer-Policy", "no-referrer");
-  response.add("Cache-Control", "no-cache");
   exchange->respond(std::move(response));
 }
 

@@ -67,7 +67,6 @@ class EventStream final : public Waiter {
     Response response;
     response.content_type = is_lines_ ? kNdjson : kEventStream;
     response.add("Vary", "Accept");
-    response.add("Cache-Control", "no-store");
     // Otherwise nginx holds events back until its buffer is full.
     response.add("X-Accel-Buffering", "no");
     return response;

@@ -25,12 +25,14 @@ std::string head_text(const Response& response, const Framing& framing) {
   const auto reason =
       boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(response.status));
   std::string out;
-  out.reserve(256);
+  out.reserve(512);
   out += "HTTP/1.1 ";
   out += std::to_string(response.status);
   out += ' ';
   out.append(reason.data(), reason.size());
-  out += "\r\nServer: kvhost\r\n";
+  // Not no-cache: a revalidated copy would have an outdated TTL, because the ETag is the version.
+  out += "\r\nServer: kvhost\r\nCache-Control: no-store\r\n";
+  if (framing.forbids_embedding) out += "Cross-Origin-Resource-Policy: same-origin\r\n";
   if (!framing.date.empty()) append_header(out, "Date", framing.date);
   // 304 is about the answer that the client has: what describes a body would describe that one.
   const bool has_body = response.status != 304;

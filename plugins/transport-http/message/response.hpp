@@ -37,6 +37,7 @@ struct Framing {
   bool keep_alive = true;
   std::string_view request_id;
   std::string_view date;
+  bool forbids_embedding = false;  // by pages of other origins
 };
 // Status line and headers with the empty line.
 std::string head_text(const Response& response, const Framing& framing);

@@ -28,6 +28,7 @@ Result<std::unique_ptr<HttpTransport>> HttpTransport::create(Context& context,
   settings.limits.write_timeout = config.duration("write_timeout");
   settings.limits.max_pipelined = static_cast<std::size_t>(config.integer("max_pipelined"));
   settings.limits.allowed_hosts = config.strings("allowed_hosts");
+  settings.limits.allows_embedding = config.boolean("allow_embedding");
   const auto address = Address::parse(settings.listen);
   const bool is_local = address && address->is_loopback() && !node.is_behind_proxy;
   if (!node.allow_insecure && !is_local) settings.limits.is_guarded = true;

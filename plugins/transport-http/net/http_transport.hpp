@@ -55,6 +55,8 @@ class HttpTransport final : public NetTransport {
           .doc("the host names that clients may use, without a port, such as [\"localhost\", "
                "\"127.0.0.1\", \"[::1]\"]; a request with any other Host header gets a 403 "
                "response. An empty list allows any host"),
+      kvhost::boolean("allow_embedding", false)
+          .doc("whether web pages of other origins may embed values, for example as images"),
       kvhost::boolean("forwarded_for", false)
           .doc(
               "whether the `trusted_proxies` name the client in the header X-Forwarded-For of each "

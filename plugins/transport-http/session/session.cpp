@@ -340,8 +340,11 @@ bool HttpSession::emit() {
         std::erase_if(front->response_.headers,
                       [](const auto& header) { return header.second.starts_with("Basic "); });
       }
+      // Errors have the header too, or a page could find out which keys exist.
+      const bool forbids_embedding = front->route() != nullptr && front->route()->uses_store &&
+                                     !service_.limits.allows_embedding;
       output(head_text(front->response_, {front->request_.is_http_1_0(), !last, front->request_id_,
-                                          service_.date()}));
+                                          service_.date(), forbids_embedding}));
       if (!front->request_.is_head()) output(std::move(front->response_.body));
     }
     if (!emit_pieces(*front)) break;

@@ -44,7 +44,8 @@ struct Http1Peer {
 };
 
 const std::string kPost = "POST /v3/kv/put?x=1 HTTP/1.1\r\n";
-const std::string kAnswerHead = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n";
+const std::string kAnswerHead =
+    "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\n";
 
 TEST_CASE("etcd, HTTP/1: pipelined requests are served in turn, however they are cut") {
   const std::size_t piece = GENERATE(1, 7, 1000);
