@@ -62,8 +62,9 @@ void add_op(client::WriteBatch& batch, const kvh_op& op) {
   const std::chrono::milliseconds ttl(op.ttl_ms);
   switch (op.type) {
     case KVH_OP_PUT:
-      (op.flags & KVH_OP_LEASED) != 0 ? batch.put_leased(key, value, op.by)
-                                      : batch.put(key, value, ttl);
+      (op.flags & KVH_OP_LEASED) != 0
+          ? batch.put_leased(key, value, op.by)
+          : batch.put(key, value, ttl, (op.flags & KVH_OP_KEEP_TTL) != 0);
       break;
     case KVH_OP_DELETE:
       batch.erase(key, (op.flags & KVH_OP_WANT_EXISTED) != 0);

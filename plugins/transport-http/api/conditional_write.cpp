@@ -133,8 +133,9 @@ void write_conditionally(const ExchangePtr& exchange, WriteRequest write, Respon
     if (const kvh_op op = state.write.ops().front(); op.type == KVH_OP_PUT) {
       state.value = std::make_shared<const std::string>(detail::to_view(op.value));
       state.write = {};
-      (op.flags & KVH_OP_LEASED) != 0 ? state.write.put_leased(exchange->key(), *state.value, op.by)
-                                      : state.write.put(exchange->key(), *state.value, op.ttl_ms);
+      (op.flags & KVH_OP_LEASED) != 0
+          ? state.write.put_leased(exchange->key(), *state.value, op.by)
+          : state.write.put(exchange->key(), *state.value, op.ttl_ms, op.flags);
     }
     const uint64_t guess = is_listed ? state.match.versions.front() : 0;
     return attempt(exchange, std::move(state), guess);

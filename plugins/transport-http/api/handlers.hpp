@@ -24,6 +24,7 @@ void list_leases(const ExchangePtr& exchange);
 void describe_lease(const ExchangePtr& exchange);
 void renew_lease(const ExchangePtr& exchange);
 void revoke_lease(const ExchangePtr& exchange);
+void find_lease_of_key(const ExchangePtr& exchange);
 Result<int64_t> parse_lease_id(std::string_view text);
 // range_handler.cpp
 void read_range(const ExchangePtr& exchange);

@@ -5,6 +5,7 @@
 #include "api/conditional_write.hpp"
 #include "api/handlers.hpp"
 #include "api/preconditions.hpp"
+#include "api/range_query.hpp"
 #include "api/routes.hpp"
 #include "document/batch.hpp"
 #include "document/json_body.hpp"
@@ -44,8 +45,7 @@ Result<uint64_t> ttl_parameter(const Request& request) {
 
 struct Value {
   std::string_view bytes;
-  uint64_t ttl_ms = 0;
-  std::optional<int64_t> lease;
+  Lifetime lifetime;
 };
 
 Result<Value> value_of(const Request& request, bool is_raw, Result<JsonBody>& json) {
@@ -55,13 +55,14 @@ Result<Value> value_of(const Request& request, bool is_raw, Result<JsonBody>& js
                     "only a response has the header Kvhost-Ttl; use the parameter \"ttl\"");
     }
     KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, ttl_parameter(request));
-    Value value{request.body(), ttl_ms, std::nullopt};
+    KVHOST_TRY_ASSIGN(const bool keeps_ttl, flag_parameter(request.target, "keep_ttl"));
+    Value value{request.body(), {ttl_ms, std::nullopt, keeps_ttl}};
     if (const auto lease = request.target.parameter("lease")) {
-      KVHOST_TRY_ASSIGN(value.lease, parse_lease_id(*lease));
+      KVHOST_TRY_ASSIGN(value.lifetime.lease, parse_lease_id(*lease));
     }
     return value;
   }
-  for (const char* const name : {"ttl", "lease"}) {
+  for (const char* const name : {"ttl", "lease", "keep_ttl"}) {
     if (!request.target.parameter(name)) continue;
     return Status(StatusCode::INVALID_ARGUMENT,
                   "the parameter \"" + std::string(name) +
@@ -76,11 +77,11 @@ Result<Value> value_of(const Request& request, bool is_raw, Result<JsonBody>& js
         json.error().message() +
             "; to send the raw value as the body, use Content-Type: application/octet-stream");
   }
-  KVHOST_TRY(JsonBody::check_members(json->root(), "", {"value", "value_base64", "ttl", "lease"}));
+  KVHOST_TRY(JsonBody::check_members(json->root(), "",
+                                     {"value", "value_base64", "ttl", "lease", "keep_ttl"}));
   KVHOST_TRY_ASSIGN(const auto bytes, json->required_bytes(json->root(), "", "value"));
-  KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, JsonBody::ttl_ms(json->root(), ""));
-  KVHOST_TRY_ASSIGN(const auto lease, JsonBody::integer(json->root(), "", "lease"));
-  return Value{bytes, ttl_ms, lease};
+  KVHOST_TRY_ASSIGN(const Lifetime lifetime, read_lifetime(json->root(), ""));
+  return Value{bytes, lifetime};
 }
 
 Response entry_as_json(const std::string& key, const OwnedEntry& entry) {
@@ -123,7 +124,7 @@ void put_key(const ExchangePtr& exchange) {
   const auto value = value_of(exchange->request(), exchange->route()->is_raw(), json);
   if (!value) return exchange->fail(value.error());
   WriteRequest write;
-  const Status added = add_put(write, exchange->key(), value->bytes, value->ttl_ms, value->lease);
+  const Status added = add_put(write, exchange->key(), value->bytes, value->lifetime);
   if (!added.is_ok()) return exchange->fail(added);
   write_conditionally(
       exchange, std::move(write), [](const ExchangePtr& done, const WriteReply& reply) {

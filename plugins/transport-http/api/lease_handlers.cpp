@@ -1,4 +1,4 @@
-// The routes under /v1/leases.
+// The routes under /v1/leases, and /v1/lease-of.
 #include <charconv>
 #include <string>
 #include <string_view>
@@ -9,6 +9,7 @@
 #include "api/range_query.hpp"
 #include "document/json_body.hpp"
 #include "document/replies.hpp"
+#include "kvhost/key_lease.hpp"
 #include "kvhost/lease.hpp"
 #include "session/store_call.hpp"
 
@@ -81,5 +82,19 @@ void describe_lease(const ExchangePtr& exchange) {
 void renew_lease(const ExchangePtr& exchange) { answer_for_path(exchange, LeaseAction::kRenew); }
 
 void revoke_lease(const ExchangePtr& exchange) { answer_for_path(exchange, LeaseAction::kRevoke); }
+
+void find_lease_of_key(const ExchangePtr& exchange) {
+  const auto key = exchange->request().target.parameter("key");
+  if (!key) {
+    return exchange->fail({StatusCode::INVALID_ARGUMENT, R"(the parameter "key" is missing)"});
+  }
+  store_command(exchange, kLeaseOfCommand, *key,
+                [](const ExchangePtr& done, const Status& status, std::string answer) {
+                  if (!status.is_ok()) return done->fail(status);
+                  Response response;
+                  response.body = std::move(answer);
+                  done->respond(std::move(response));
+                });
+}
 
 }  // namespace kvhost::http

@@ -16,7 +16,9 @@ namespace json = boost::json;
 constexpr std::string_view kSchemas = R"({
 "Value":{"type":"object","additionalProperties":false,"properties":{
   "value":{"type":"string"},"value_base64":{"type":"string","contentEncoding":"base64"},
-  "ttl":{"type":"number","exclusiveMinimum":0,"maximum":10000000000},"lease":{"type":"integer"}}},
+  "ttl":{"type":"number","exclusiveMinimum":0,"maximum":10000000000},"lease":{"type":"integer"},
+  "keep_ttl":{"type":"boolean"}}},
+"LeaseOf":{"type":"object","required":["lease"],"properties":{"lease":{"type":["integer","null"]}}},
 "Grant":{"type":"object","additionalProperties":false,"required":["ttl"],"properties":{
   "ttl":{"type":"number","minimum":1},"id":{"type":"integer"}}},
 "Lease":{"type":"object","required":["id","ttl","remaining"],"properties":{
@@ -64,7 +66,7 @@ constexpr std::string_view kSchemas = R"({
   "ops":{"type":"array","items":{"type":"object","required":["op"],"properties":{
     "op":{"enum":["put","delete","delete_range","incr","expire"]},"key":{"type":"string"},
     "value":{"type":"string"},"ttl":{"type":"number"},"lease":{"type":"integer"},
-    "start":{"type":"string"},
+    "keep_ttl":{"type":"boolean"},"start":{"type":"string"},
     "end":{"type":"string"},"key_base64":{"type":"string"},"value_base64":{"type":"string"},
     "start_base64":{"type":"string"},"end_base64":{"type":"string"},"by":{"type":"integer"}}}}}},
 "BatchResult":{"type":"object","required":["version","results"],"properties":{

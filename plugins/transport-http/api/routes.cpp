@@ -31,11 +31,15 @@ constexpr Parameter kTtl{"ttl", "query", "number",
 
 constexpr Parameter kLease{"lease", "query", "integer",
                            "the lease of the key, for an application/octet-stream body"};
+constexpr Parameter kKeepTtl{"keep_ttl", "query", "boolean",
+                             "keep the key's expiry time, for an application/octet-stream body"};
 
+constexpr std::array kLeaseOfParameters = {Parameter{"key", "query", "string", "the key"},
+                                           kConsistency, kTimeout};
 constexpr std::array kLeaseParameters = {
     Parameter{"keys", "query", "boolean", "also list the lease's keys"}, kConsistency, kTimeout};
-constexpr std::array kPutParameters = {kTtl,         kLease,   kIfMatch,
-                                       kIfNoneMatch, kTimeout, kIdempotency};
+constexpr std::array kPutParameters = {kTtl,     kLease,       kIfMatch, kIfNoneMatch,
+                                       kTimeout, kIdempotency, kKeepTtl};
 constexpr std::array kGetParameters = {
     Parameter{"If-None-Match", "header", "string",
               "a previously returned ETag; the response is 304 if it is still current"},
@@ -231,6 +235,8 @@ constexpr auto kRoutes = std::to_array<Route>({
      true, kLeaseParameters, "", "Lease"},
     {"DELETE", "/v1/leases/{id}", "revokeLease", "Ends a lease and deletes its keys", revoke_lease,
      BodyKind::kNone, true, kCommandParameters, "", "Lease"},
+    {"GET", "/v1/lease-of", "getLeaseOfKey", "Finds the lease of a key", find_lease_of_key,
+     BodyKind::kNone, true, kLeaseOfParameters, "", "LeaseOf"},
     {"POST", "/v1/kv/{key}/incr", "incrementKey", "Increments a decimal integer", increment_key,
      BodyKind::kSmallJson, true, kWriteParameters, "Increment", "Number"},
     {"GET", "/v1/kv/{key}", "getKey",

@@ -62,7 +62,7 @@ export async function nextChange(query, signal) {
 }
 
 /** @type {(text: string) => any} */
-const parse = (text) => JSON.parse(text.replace(/([{,]"version":)(\d+)/g, '$1"$2"'));
+const parse = (text) => JSON.parse(text.replace(/([{,]"(?:version|lease)":)(-?\d+)/g, '$1"$2"'));
 
 /**
  * Passes the events of a watch to `onEvent`, until that returns false.
@@ -92,8 +92,8 @@ export async function readChanges(query, onEvent) {
 }
 
 /**
- * Sends a GET, or a POST if there is a body. A version can exceed the range of exact JavaScript
- * numbers, so it is a string in the body and in the result.
+ * Sends a GET, or a POST if there is a body. A version or a lease can exceed the range of exact
+ * JavaScript numbers, so it is a string in the body and in the result.
  * @param {string} path The part after /v1/.
  * @param {object} [body]
  * @returns {Promise<any>}
@@ -107,7 +107,7 @@ export async function call(path, body) {
   try {
     const response = await fetch(`../${path}`, {
       method: body ? "POST" : "GET",
-      body: body && JSON.stringify(body).replace(/([{,]"version":)"(\d+)"/g, "$1$2"),
+      body: body && JSON.stringify(body).replace(/([{,]"(?:version|lease)":)"(-?\d+)"/g, "$1$2"),
       headers,
       cache: "no-store",
       redirect: "manual",

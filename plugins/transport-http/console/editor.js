@@ -4,7 +4,7 @@
 // write has a condition, so it never overwrites a change that the user has not seen.
 import { covers } from "./access.js";
 import { ApiError, base64, call, messageOf } from "./api.js";
-import { keyOf } from "./bytes.js";
+import { escapeBytes, keyOf } from "./bytes.js";
 import { find, part, say } from "./dom.js";
 import { hideHistory, showHistory } from "./history.js";
 import { compact, indented, isJson } from "./json.js";
@@ -41,9 +41,9 @@ export function openEditor(entry, keyText, onChange) {
   const isBinary = text === undefined || text.includes("\0") || (text.includes("\r") && !isCrlf);
   const isReadOnly = entry !== null && !covers("write", keyOf(entry));
   const original = isBinary ? (entry && entry.value_base64) || base64(text || "") : text;
-  const secondsLeft = () =>
+  const secondsLeft =
     entry && entry.ttl ? Math.max(0.001, entry.ttl - (performance.now() - entry.readAt) / 1000) : 0;
-  const shownTtl = secondsLeft() ? String(Math.ceil(secondsLeft())) : "";
+  const shownTtl = secondsLeft ? String(Math.ceil(secondsLeft)) : "";
 
   say("editor-title", isReadOnly ? "View key" : entry ? "Edit key" : "New key");
   say("edit-problem", "");
@@ -70,12 +70,16 @@ export function openEditor(entry, keyText, onChange) {
     showLabel();
   };
   const nameOfKey = () => (entry ? { key: entry.key, key_base64: entry.key_base64 } : { key: key.value });
-  /** @type {(operation: object, outcome: string) => Promise<void>} */
+  /** @type {(operation: {op: string, ttl?: number, keep_ttl?: boolean}, outcome: string) => Promise<void>} */
   const write = async (operation, outcome) => {
     const name = nameOfKey();
     const condition = entry ? { version: entry.version } : { absent: true };
     try {
-      await call("batch", { if: [{ ...name, ...condition }], ops: [{ ...name, ...operation }] });
+      // A put ends the key's lease unless it names it. A TTL takes the place of the lease.
+      const mayHaveLease = entry && operation.op === "put" && !operation.ttl && !operation.keep_ttl;
+      const lease = mayHaveLease ? (await call(`lease-of?key=${escapeBytes(keyOf(entry))}`)).lease : null;
+      const ops = [{ ...name, ...operation, lease: lease ?? undefined }];
+      await call("batch", { if: [{ ...name, ...condition }], ops });
       dialog.close();
       onChange(outcome);
     } catch (error) {
@@ -86,7 +90,6 @@ export function openEditor(entry, keyText, onChange) {
   };
   part("editor-form").onsubmit = (event) => {
     event.preventDefault();
-    const seconds = ttl.value === shownTtl ? secondsLeft() : Number(ttl.value);
     if (isReadOnly) return;
     if (format.checked && !isJson(value.value)) {
       return say("edit-problem", "The value is not valid JSON. To save it as text, turn off Format JSON.");
@@ -96,7 +99,7 @@ export function openEditor(entry, keyText, onChange) {
     write({
       op: "put",
       ...(isBinary ? { value_base64: content.replace(/\s/g, "") } : { value: content }),
-      ttl: seconds || undefined,
+      ...(shownTtl && ttl.value === shownTtl ? { keep_ttl: true } : { ttl: Number(ttl.value) || undefined }),
     }, "The key was saved.");
   };
   part("edit-history").onclick = () =>

@@ -51,7 +51,7 @@ export function hideHistory() {
 /**
  * @param {{key?: string, key_base64?: string}} name
  * @param {string | null} currentVersion
- * @param {(operation: object) => void} restore
+ * @param {(operation: {op: string, value?: string, value_base64?: string, ttl?: number}) => void} restore
  */
 export async function showHistory(name, currentVersion, restore) {
   hideHistory();

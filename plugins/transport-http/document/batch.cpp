@@ -101,13 +101,12 @@ class BatchReader {
 
   Status read_put(const JsonBody::Object& row, const std::string& place) {
     KVHOST_TRY(JsonBody::check_members(
-        row, place, {"op", "key", "key_base64", "value", "value_base64", "ttl", "lease"}));
+        row, place,
+        {"op", "key", "key_base64", "value", "value_base64", "ttl", "lease", "keep_ttl"}));
     KVHOST_TRY_ASSIGN(const auto key, json_.required_bytes(row, place, "key"));
     KVHOST_TRY_ASSIGN(const auto value, json_.required_bytes(row, place, "value"));
-    KVHOST_TRY_ASSIGN(const auto ttl_ms, JsonBody::ttl_ms(row, place, kBatchTtl));
-    KVHOST_TRY_ASSIGN(const auto lease, JsonBody::integer(row, place, "lease"));
-    KVHOST_TRY(add_put(write, key, value, ttl_ms, lease));
-    return {};
+    KVHOST_TRY_ASSIGN(const Lifetime lifetime, read_lifetime(row, place, kBatchTtl));
+    return add_put(write, key, value, lifetime);
   }
   Status read_delete(const JsonBody::Object& row, const std::string& place) {
     KVHOST_TRY(JsonBody::check_members(row, place, {"op", "key", "key_base64"}));
@@ -149,12 +148,28 @@ Result<WriteRequest> read_batch(JsonBody& json) {
   return std::move(reader.write);
 }
 
-Status add_put(WriteRequest& write, std::string_view key, std::string_view value, uint64_t ttl_ms,
-               std::optional<int64_t> lease) {
+Result<Lifetime> read_lifetime(const JsonBody::Object& object, std::string_view place,
+                               TtlLimit limit) {
+  KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, JsonBody::ttl_ms(object, place, limit));
+  KVHOST_TRY_ASSIGN(const auto lease, JsonBody::integer(object, place, "lease"));
+  const auto* const keep = object.if_contains("keep_ttl");
+  if (keep != nullptr && !keep->is_bool()) {
+    return invalid('"' + std::string(place) + "keep_ttl\" must be true or false");
+  }
+  return Lifetime{ttl_ms, lease, keep != nullptr && keep->get_bool()};
+}
+
+Status add_put(WriteRequest& write, std::string_view key, std::string_view value,
+               const Lifetime& lifetime) {
+  const auto& [ttl_ms, lease, keeps_ttl] = lifetime;
+  if (keeps_ttl && (lease || ttl_ms != 0)) {
+    return invalid(R"(a put with "keep_ttl" cannot have a "ttl" or a "lease")");
+  }
   if (lease && ttl_ms != 0) {
     return {StatusCode::INVALID_ARGUMENT, R"(a put can have a "ttl" or a "lease", but not both)"};
   }
-  lease ? write.put_leased(key, value, *lease) : write.put(key, value, ttl_ms);
+  lease ? write.put_leased(key, value, *lease)
+        : write.put(key, value, ttl_ms, keeps_ttl ? KVH_OP_KEEP_TTL : 0);
   return {};
 }
 

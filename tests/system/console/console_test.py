@@ -221,6 +221,25 @@ class KeyTree(FieldTest):
         browser.type_into("#separator", ":" + ENTER)
         browser.wait_for("#key-list", "user:\t2 keys")
 
+    def test_the_lease_and_the_expiry_time_survive_editing(self):
+        node = self.node().start().wait_ready()
+        lease = -2**62 - 1
+        node.request("POST", "/v1/leases", json.dumps({"ttl": 3600, "id": lease}))
+        node.put("leased", lease=lease)
+        node.put("timed", ttl=3600)
+        expiry = node.redis("PEXPIRETIME", "timed")
+        browser = open_console(self, node)
+        for key in "leased", "timed":
+            browser.open(f"http://{node.host}:18080/v1/console/#keys?key={key}")
+            browser.wait_for("#editor", "Edit key")
+            browser.type_into("#edit-value", "new")
+            browser.type_into("#edit-save", ENTER)
+            browser.wait_for("#keys-note", "saved")
+            self.assertEqual(node.get(key), "new")
+        node.request("DELETE", f"/v1/leases/{lease}")
+        self.assertIsNone(node.get("leased"))
+        self.assertEqual(node.redis("PEXPIRETIME", "timed"), expiry)
+
     def test_json_and_line_ends_survive_editing(self):
         node = self.node().start().wait_ready()
         stored = '{"id": 12345678901234567890, "2": [], "1": ["a, \\"b\\": {", 1.0]}'

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/key_lease.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/ticket.hpp"
 #include "access/owed_reply.hpp"
@@ -16,6 +17,7 @@
 #include "admin/settle_command.hpp"
 #include "admin/users_commands.hpp"
 #include "request/step_call.hpp"
+#include "entry/lease_lookup.hpp"
 #include "entry/store_parts.hpp"
 
 namespace kvhost::host {
@@ -109,6 +111,8 @@ int32_t start_command(StoreParts& core, const kvh_call* call, kvh_bytes name, kv
                       kvh_bytes_sink sink, kvh_done done, kvh_error* error) {
   if (to_view(name) == kTicketCommand)
     return start_ticket_issue(core, core.logins, call, sink, done, error);
+  if (to_view(name) == kLeaseOfCommand)
+    return start_lease_lookup(core, call, arguments, sink, done, error);
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
