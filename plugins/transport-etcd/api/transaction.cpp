@@ -149,7 +149,9 @@ void Transaction::fill_batch(WriteRequest& batch) const {
   for (const Step& step : path_.steps) {
     if (step.request->has_request_put()) {
       const EntryView put = written_by(step);
-      put.facts.lease == 0 ? batch.put(put.key, put.value)
+      // A TTL from another transport is invisible to this client, which asks to keep the lifetime.
+      const uint32_t flags = step.request->request_put().ignore_lease() ? KVH_OP_KEEP_TTL : 0;
+      put.facts.lease == 0 ? batch.put(put.key, put.value, 0, flags)
                            : batch.put_leased(put.key, put.value, put.facts.lease);
     } else if (step.request->has_request_delete_range()) {
       const KeyRange range = KeyRange::of(step.request->request_delete_range());
