@@ -28,6 +28,7 @@ kvhost_quick("test_netns: ?netns: a cluster serves while a link carries one way 
 kvhost_quick("test_host_process: ?a node starts, prints its real port" test_host_process)
 kvhost_quick("package: an enclosing project keeps its settings$")
 kvhost_quick("plugins: service_test.Commands$")
+kvhost_quick("recipes: cache_test.Headers$")
 kvhost_quick("released: 0.3.0 data_test.LeaderFollowerJournal$")
 kvhost_quick("resp: replies are those of redis-server$")
 kvhost_quick("scale: large_node_test.Tables$")
