@@ -125,6 +125,7 @@ std::shared_ptr<FileCache> BlockCache::attach_shared(std::size_t block_count) {
 }
 
 BlockCacheStats BlockCache::stats() const { return frames_->stats(); }
+uint64_t BlockCache::pinned_bytes() const { return frames_->pinned_bytes(); }
 void BlockCache::set_capacity(uint64_t capacity_bytes) { frames_->set_capacity(capacity_bytes); }
 void BlockCache::clear() { frames_->clear(); }
 void BlockCache::reclaim() { frames_->shrink(); }

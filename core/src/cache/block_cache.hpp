@@ -163,8 +163,6 @@ struct BlockCacheStats {
   uint64_t evictions = 0;
   uint64_t bytes = 0;
   uint64_t capacity = 0;
-  // Of them, what readers hold at this moment.
-  uint64_t pinned_bytes = 0;
 };
 
 class BlockCache final : public MemoryReclaimer {
@@ -180,6 +178,8 @@ class BlockCache final : public MemoryReclaimer {
   std::shared_ptr<FileCache> attach_shared(std::size_t block_count);
 
   BlockCacheStats stats() const;
+  // The bytes that readers hold. It visits every block, so only checks should call it.
+  uint64_t pinned_bytes() const;
   void set_capacity(uint64_t capacity_bytes);
   // Evicts every block that nobody holds.
   void clear();

@@ -172,12 +172,17 @@ BlockCacheStats CacheFrames::stats() const {
   stats.evictions = evictions_;
   stats.bytes = bytes_;
   stats.capacity = allowance();
+  return stats;
+}
+
+uint64_t CacheFrames::pinned_bytes() const {
+  uint64_t bytes = 0;
+  MutexLock lock(mutex_);
   for (const CacheFrame& frame : frames_) {
     const uint32_t pins = frame.pins.load(std::memory_order_relaxed);
-    if ((pins & CacheFrame::kEvicting) == 0 && pins > 0)
-      stats.pinned_bytes += frame.block.footprint();
+    if ((pins & CacheFrame::kEvicting) == 0 && pins > 0) bytes += frame.block.footprint();
   }
-  return stats;
+  return bytes;
 }
 
 void CacheFrames::count_lookup(bool hit) {

@@ -72,6 +72,7 @@ class CacheFrames {
   void shrink() KVHOST_EXCLUDES(mutex_);
   void clear() KVHOST_EXCLUDES(mutex_);
   BlockCacheStats stats() const KVHOST_EXCLUDES(mutex_);
+  uint64_t pinned_bytes() const KVHOST_EXCLUDES(mutex_);
   void count_lookup(bool hit);
 
  private:

@@ -184,13 +184,14 @@ CompactionStatistics CompactionDriver::Impl::statistics() const {
       statistics.output_bytes[active->job.target_level] += bytes;
     }
   }
+  statistics.policy_name = policy_name_;
+  if (excluded_.empty()) return statistics;
   const Time now = std::chrono::steady_clock::now();
   // Range deletes take tables out of the tree without a job, excluded ones too.
   dependencies_.versions.current()->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
     const auto at = excluded_.find(file->number());
     if (at != excluded_.end() && at->second > now) ++statistics.excluded_tables;
   });
-  statistics.policy_name = policy_name_;
   return statistics;
 }
 

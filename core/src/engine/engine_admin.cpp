@@ -211,7 +211,7 @@ void EngineImpl::add_memory(Statistics& into) const {
   into.cache_evictions = cache.evictions;
   into.filter_and_fence_bytes =
       budget_.used(MemoryCategory::kFilters) + budget_.used(MemoryCategory::kFences);
-  into.pages_indexes = tables_->pages_tables();
+  into.pages_indexes = tables_->has_paged_tables();
   into.open_tables = tables_->open_files();
 }
 
@@ -225,6 +225,8 @@ void EngineImpl::add_tree(Statistics& into) const {
     ++level.runs;
     level.files += run->files().size();
     level.bytes += run->bytes();
+    const uint64_t lag_ms = into.now_ms - std::min(into.now_ms, run->min_expires_at_ms());
+    into.expiry_lag_ms = std::max(into.expiry_lag_ms, lag_ms);
   }
   into.tables = version->file_count();
   into.table_bytes = version->bytes();
@@ -240,13 +242,6 @@ void EngineImpl::add_tree(Statistics& into) const {
   into.entries_dropped_deleted = compaction.dropped_deleted;
   into.entries_dropped_expired = compaction.dropped_expired;
   into.entries_expired_reclaimed = compaction.dropped_expired + compaction.rewritten_expired;
-  version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
-    const TableReader* const reader = file->reader_if_open();
-    into.pages_indexes = into.pages_indexes || (reader != nullptr && reader->is_paged());
-    const FileMetadata& metadata = file->metadata();
-    if (metadata.ttl_entries == 0 || metadata.min_expires_at_ms >= into.now_ms) return;
-    into.expiry_lag_ms = std::max(into.expiry_lag_ms, into.now_ms - metadata.min_expires_at_ms);
-  });
   into.policy_faults = compaction.policy_faults;
   into.jobs_refused = compaction.jobs_refused;
   into.policy_name = compaction.policy_name;

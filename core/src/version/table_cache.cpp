@@ -39,16 +39,19 @@ void TableCache::follow_size(VersionSet& versions, uint64_t block_bytes) {
   const VersionPtr version = versions.current();
   uint64_t needed = 0;
   bool is_any_resident = false;
+  bool is_any_paged = false;
   version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
     needed += estimated_resident_bytes(file->metadata(), block_bytes);
     const TableReader* const table = file->reader_if_open();
     is_any_resident = is_any_resident || (table != nullptr && !table->is_paged());
+    is_any_paged = is_any_paged || (table != nullptr && table->is_paged());
   });
   // Closed tables lose their cached blocks, so a tree at the limit must not switch back and forth.
   const uint64_t share = resident_share(*dependencies_.budget);
   const bool paged = pages_tables();
   const bool pages = needed > (paged ? share / 4 * 3 : share);
   pages_.store(pages, std::memory_order_relaxed);
+  has_paged_one_ = is_any_paged && !paged;
   if (pages ? !is_any_resident : !paged) return;
   versions.close_tables([pages](const TableFile& file) {
     const TableReader* const table = file.reader_if_open();
@@ -71,6 +74,7 @@ Result<const TableReader*> TableCache::open_slow(const TableFile& file) {
   const MutexLock lock(opening_[file.number() % opening_.size()]);
   if (const TableReader* opened = file.reader_if_open()) return opened;
   KVHOST_TRY_ASSIGN(file.owned_reader_, open(file.metadata()));
+  if (file.owned_reader_->is_paged()) has_paged_one_ = true;
   file.reader_.store(file.owned_reader_.get(), std::memory_order_release);
   return file.reader_if_open();
 }

@@ -40,6 +40,8 @@ class TableCache {
   // opened the other way by publishing a new Version. Requires a budget.
   void follow_size(VersionSet& versions, uint64_t block_bytes);
   bool pages_tables() const { return pages_.load(std::memory_order_relaxed); }
+  // Also true if single tables were paged since the last follow_size() for lack of memory.
+  bool has_paged_tables() const { return pages_tables() || has_paged_one_; }
   std::size_t open_files() const { return descriptors_->open_files(); }
 
  private:
@@ -52,6 +54,7 @@ class TableCache {
   const TableReader::Dependencies dependencies_;
   Mutex following_;
   std::atomic<bool> pages_;  // changed under following_
+  std::atomic<bool> has_paged_one_{false};
   // By file number, so that one slow open does not hold up the others.
   std::array<Mutex, 16> opening_;
 };

@@ -28,6 +28,8 @@ class SortedRun {
   uint64_t bytes() const { return bytes_; }
   const std::vector<TableFilePtr>& files() const { return files_; }
   bool has_range_deletes() const { return has_range_deletes_; }
+  // UINT64_MAX if no entry has a TTL.
+  uint64_t min_expires_at_ms() const { return min_expires_at_ms_; }
   // Hull of the files' ranges.
   KeyRange range() const;
 
@@ -47,6 +49,7 @@ class SortedRun {
   // The beginnings of the smallest and the largest key of each file, in order.
   const FenceIndex bounds_;
   uint64_t bytes_ = 0;
+  uint64_t min_expires_at_ms_ = UINT64_MAX;
   bool has_range_deletes_ = false;
 };
 

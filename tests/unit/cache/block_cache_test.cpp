@@ -28,7 +28,7 @@ TEST_CASE("a block comes back until it is evicted") {
   CHECK(stats.misses == 2);
   CHECK(stats.insertions == 1);
   CHECK(stats.bytes == 3);
-  CHECK(stats.pinned_bytes == 0);
+  CHECK(cache.pinned_bytes() == 0);
   cache.clear();
   CHECK_FALSE(file->get(1));
   CHECK(cache.stats().bytes == 0);
@@ -91,14 +91,14 @@ TEST_CASE("held blocks are not evicted, and a cache full of them keeps no more")
   std::vector<PinnedBlock> held;
   for (std::size_t i = 0; i < 3; ++i)
     held.push_back(file->insert(i, block_of(std::string(100, 'a'))));
-  CHECK(cache.stats().pinned_bytes == 300);
+  CHECK(cache.pinned_bytes() == 300);
   PinnedBlock own = file->insert(3, block_of(std::string(100, 'b')));
   CHECK(own.view() == std::string(100, 'b'));
   CHECK(cache.stats().bytes == 300);
   CHECK_FALSE(file->get(3));
   CHECK(held[0].view() == std::string(100, 'a'));
   held.clear();
-  CHECK(cache.stats().pinned_bytes == 0);
+  CHECK(cache.pinned_bytes() == 0);
   CHECK(file->insert(3, block_of("small")).view() == "small");
 }
 
@@ -131,10 +131,10 @@ TEST_CASE("a pinned block moves") {
   PinnedBlock first = file->insert(0, block_of("text"));
   PinnedBlock second = std::move(first);
   CHECK(second.view() == "text");
-  CHECK(cache.stats().pinned_bytes == 4);
+  CHECK(cache.pinned_bytes() == 4);
   second = PinnedBlock(block_of("own"));
   CHECK(second.view() == "own");
-  CHECK(cache.stats().pinned_bytes == 0);
+  CHECK(cache.pinned_bytes() == 0);
 }
 
 }  // namespace

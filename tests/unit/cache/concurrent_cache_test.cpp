@@ -71,7 +71,7 @@ TEST_CASE("readers, inserters and a shrinking budget never show a wrong block") 
   for (std::thread& thread : threads) thread.join();
   CHECK(faults == 0);
   const BlockCacheStats stats = cache.stats();
-  CHECK(stats.pinned_bytes == 0);
+  CHECK(cache.pinned_bytes() == 0);
   CHECK(stats.bytes <= 20 * kBlockBytes);
   CHECK(stats.evictions > 0);
   cache.clear();

@@ -132,7 +132,7 @@ TEST_CASE("many readers of one table through a small cache see the same") {
   for (std::thread& thread : threads) thread.join();
   CHECK(faults == 0);
   CHECK(cache.stats().evictions > 0);
-  CHECK(cache.stats().pinned_bytes == 0);
+  CHECK(cache.pinned_bytes() == 0);
   reader.reset();
   CHECK(budget.used() == 0);
 }
