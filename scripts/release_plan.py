@@ -6,7 +6,7 @@ ROOT = Path(__file__).resolve().parents[1]
 CHECKS = "tests/checks/release"
 STRATEGIES = ("leader-follower", "raft")
 # The system tests that run the manual, package it or compare it with the product.
-MANUAL = "'^manual:|^package: (lintian|the first hour)| (prometheus|version)_test[.]'"
+MANUAL = "'^manual:|^recipes:|^package: (lintian|the first hour)| (prometheus|version)_test[.]'"
 # Of the tests with the label `release`, these need no outside program.
 LONG_TESTS = "'^(combination|strategy_change):'"
 

@@ -30,6 +30,9 @@ void MembershipOwner::adopt(std::unique_ptr<Part> strategy) {
   KVHOST_INVARIANT(state_ == State::kCreated && strategy_ == nullptr,
                    "a node gets its strategy once, before it opens the data");
   strategy_ = std::move(strategy);
+  const OptionValue* const forward = strategy_ ? strategy_->plan.values.find("forward") : nullptr;
+  members_.set_forwards(forward == nullptr || forward->type != OptionType::kBoolean ||
+                        forward->integer != 0);
 }
 
 StrategyChoice MembershipOwner::choice() const {
@@ -266,6 +269,7 @@ void MembershipOwner::add_findings(NodeFindings& findings) const {
   findings.max_clock_leap_ms = clock_.max_leap_ms();
   findings.feature_level = members_.level();
   findings.members_with_other_limits = members_.with_other_limits();
+  findings.members_with_other_forwarding = members_.with_other_forwarding();
   findings.may_bootstrap = may_bootstrap_;
   if (change_ != nullptr) findings.strategy_changes = change_->seal().completed_changes;
   findings.configured_strategy = configured_strategy();

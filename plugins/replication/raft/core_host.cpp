@@ -195,10 +195,12 @@ void CoreHost::fill_state(kvr_host& host) {
     return state.last_version(state.self) != 0 ? 1 : 0;
   };
   host.now_ms = [](void* self) { return of(self).state_->now_ms(); };
-  host.role_changed = [](void* self, uint32_t role, const char* advertise, uint64_t size) {
+  host.role_changed = [](void* self, uint32_t role, const char* leader, uint64_t leader_size,
+                         const char* advertise, uint64_t size) {
     auto& strategy = of(self);
     {
       const std::lock_guard lock(strategy.mutex_);
+      strategy.leader_id_ = view(leader, leader_size);
       strategy.leader_advertise_ = view(advertise, size);
     }
     strategy.role_.store(role, std::memory_order_release);

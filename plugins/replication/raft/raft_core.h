@@ -81,7 +81,8 @@ typedef struct kvr_host {
   void (*durable)(void* self, kvr_position* out);
   uint32_t (*has_data)(void* self);
   uint64_t (*now_ms)(void* self);
-  void (*role_changed)(void* self, uint32_t role, const char* advertise, uint64_t size);
+  void (*role_changed)(void* self, uint32_t role, const char* leader, uint64_t leader_size,
+                       const char* advertise, uint64_t size);
 
   uint32_t (*can_checkpoint)(void* self);
   int32_t (*checkpoint_open)(void* self, uint64_t* id, kvr_position* at, kvr_buffer* manifest,

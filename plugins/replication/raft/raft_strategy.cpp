@@ -154,9 +154,14 @@ Status RaftStrategy::check_serving() const {
 
 Status RaftStrategy::not_leader() const {
   const auto hint = leader_hint();
+  std::string leader = "no leader is known";
+  if (hint) {
+    leader = "the leader is at " + *hint;
+  } else if (const std::lock_guard lock(mutex_); !leader_id_.empty()) {
+    leader = "the leader is " + leader_id_;
+  }
   const Status refusal(StatusCode::NOT_LEADER,
-                       node_.node_id + " is not the leader and has forward = false; " +
-                           (hint ? "the leader is at " + *hint : "no leader is known"));
+                       node_.node_id + " is not the leader and has forward = false; " + leader);
   return hint ? refusal.with(KVH_DETAIL_LEADER, *hint) : refusal;
 }
 
@@ -184,7 +189,8 @@ void RaftStrategy::read_barrier(const kvh_call& call, BarrierDone done) {
   Status status = check_serving();
   if (status && level == KVH_READ_LOCAL) return done.grant(0, read_time());
   const bool leads = role_.load(std::memory_order_acquire) == KVH_ROLE_LEADER;
-  if (status && !forward_ && !leads) status = not_leader();
+  const bool may_follow = forward_ || (call.flags & KVH_CALL_READS_ON_FOLLOWER) != 0;
+  if (status && !may_follow && !leads) status = not_leader();
   const auto how = level == KVH_READ_LEADER && leads ? PendingReads::Level::kLeader
                                                      : PendingReads::Level::kQuorum;
   if (status) status = reads_.add(how, deadline_of(call), done);

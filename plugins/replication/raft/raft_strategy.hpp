@@ -81,6 +81,7 @@ class RaftStrategy final : public Replication {
   std::atomic<uint32_t> role_{KVH_ROLE_FOLLOWER};
   mutable std::mutex mutex_;
   std::string leader_advertise_;
+  std::string leader_id_;
 };
 
 }  // namespace kvhost::raft

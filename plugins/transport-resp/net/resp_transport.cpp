@@ -16,6 +16,7 @@ namespace {
 // Sends one error to a client that cannot be served.
 class Refusal final : public NetConnection {
  public:
+  explicit Refusal(std::string_view error) { ReplyWriter(text_, 2).error(error); }
   explicit Refusal(const Status& why) {
     ReplyWriter reply(text_, 2);
     // Clients know protected mode by this prefix.
@@ -45,12 +46,17 @@ uint32_t max_threads() { return std::max(2U, std::thread::hardware_concurrency()
 
 Result<std::unique_ptr<RespTransport>> RespTransport::create(Context& context,
                                                              const Config& config) {
+  const RespOptions options = RespOptions::from(config);
+  KVHOST_TRY_ASSIGN(const kvh_store* const store, store_for(context, config, options));
+  return std::make_unique<RespTransport>(context, *store, options);
+}
+
+Result<const kvh_store*> RespTransport::store_for(Context& context, const Config& config, const RespOptions& options) {
   const auto* store = context.service<kvh_store>(KVH_SERVICE_STORE);
   if (store == nullptr) {
     return Status(StatusCode::NOT_SUPPORTED,
                   "the host does not provide the store service to this component");
   }
-  const RespOptions options = RespOptions::from(config);
   if (!options.advertise.empty() && !is_reachable_address(options.advertise)) {
     return config.fail("advertise",
                        "expected one HOST:PORT that clients can reach, such as db1.example:6380");
@@ -59,14 +65,15 @@ Result<std::unique_ptr<RespTransport>> RespTransport::create(Context& context,
   if (options.sentinel_name.find_first_of(" \t\r\n") != std::string::npos) {
     return config.fail("sentinel_name", "must not contain spaces");
   }
-  return std::make_unique<RespTransport>(context, *store, options);
+  return store;
 }
 
 RespTransport::RespTransport(const Context& context, const kvh_store& store,
                              const RespOptions& options)
     : NetTransport(context, options.listen,
-                   net_limits(options.max_connections, options.idle_timeout), max_threads()),
+                   net_limits(options.max_connections, options.idle_timeout), options.kind == PortKind::kData ? max_threads() : 1),
       advertise_(options.advertise),
+      sentinel_name_(options.sentinel_name),
       server_(context, store, options) {
   group_requests(Store(&store));
   server_.apply_limits = [this] {
@@ -96,7 +103,11 @@ std::shared_ptr<NetConnection> RespTransport::make_connection(NetLoop& loop, con
     return std::make_shared<Refusal>(
         Status(StatusCode::OVERLOADED, "max number of clients reached"));
   }
-  const auto session = Store(&server_.store).open_session("resp", peer.address, peer.connection);
+  // Lettuce asks only the first sentinel that accepts its connection.
+  if (server_.is_sentinel_port && !server_.is_sharded() && !server_.sentinel.cluster()->can_name_master()) {
+    return std::make_shared<Refusal>(kCannotNameMaster);
+  }
+  const auto session = Store(&server_.store).open_session(server_.is_sentinel_port ? "sentinel" : "resp", peer.address, peer.connection);
   if (!session) return std::make_shared<Refusal>(session.error());
   server_.counters.connections.fetch_add(1);
   try {
@@ -116,9 +127,13 @@ void RespTransport::stop(Deadline deadline) {
 }
 
 Status RespTransport::reconfigure(const Config& config) {
-  server_.apply(RespOptions::from(config));
-  server_.apply_limits();
+  apply(RespOptions::from(config));
   return {};
+}
+
+void RespTransport::apply(const RespOptions& options) {
+  server_.apply(options);
+  server_.apply_limits();
 }
 
 std::string RespTransport::info() const {
@@ -127,6 +142,8 @@ std::string RespTransport::info() const {
                            {"protocols", boost::json::array{2, 3}},
                            {"commands", server_.counters.commands.load()}};
   if (!advertise_.empty()) info["advertise"] = advertise_;
+  // The transport `sentinel` takes the master's name from here.
+  if (!sentinel_name_.empty()) info["sentinel_name"] = sentinel_name_;
   return boost::json::serialize(info);
 }
 

@@ -125,9 +125,11 @@ bool ScriptRun::spend(uint64_t instructions) {
   if (spent > limits.instructions) {
     stop =
         stopped_script("exceeded the limit of " + count_text(limits.instructions, "instruction") +
-                       " (script_instruction_limit)");
+                       " (script_instruction_limit)")
+            .with_reason(kScriptTimeExceeded);
   } else if (std::chrono::steady_clock::now() > limits.deadline) {
-    stop = stopped_script("exceeded the time limit ([node] request_timeout)");
+    stop = stopped_script("exceeded the time limit ([node] request_timeout)")
+               .with_reason(kScriptTimeExceeded);
   }
   return stop.is_ok();
 }

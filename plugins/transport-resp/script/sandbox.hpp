@@ -22,6 +22,8 @@ namespace kvhost::resp {
 
 // The reason of the failure of a script that has exceeded its `memory_bytes`.
 inline constexpr std::string_view kScriptMemoryExceeded = "script-memory-exceeded";
+// The same for its `instructions` or its `deadline`.
+inline constexpr std::string_view kScriptTimeExceeded = "script-time-exceeded";
 
 struct ScriptLimits {
   uint64_t instructions = 0;

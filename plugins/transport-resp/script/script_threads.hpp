@@ -1,5 +1,4 @@
-// Runs the scripts that are too slow for an event loop. The threads start when they are needed and
-// have a low priority, so that a script that loops takes no CPU time from other clients.
+// A pool for scripts that cannot run on an event loop. The threads start when they are needed.
 //
 // Threads:   post() on any.
 // Lifetime:  the destructor requires that all work is done.
@@ -26,9 +25,11 @@ class ScriptThreads {
   // It must not throw.
   using Work = std::function<void(Sandbox&)>;
 
+  ScriptThreads(std::size_t most_threads, int nice) : most_threads_(most_threads), nice_(nice) {}
+
   void post(Work work) {
     const std::lock_guard lock(mutex_);
-    if (queue_.size() >= idle_ && threads_.size() < kMostThreads) {
+    if (queue_.size() >= idle_ && threads_.size() < most_threads_) {
       threads_.emplace_back([this, sandbox = std::make_unique<Sandbox>()](
                                 const std::stop_token& stop) { serve(stop, *sandbox); });
     }
@@ -37,11 +38,9 @@ class ScriptThreads {
   }
 
  private:
-  static constexpr std::size_t kMostThreads = 4;
-
   void serve(const std::stop_token& stop, Sandbox& sandbox) {
     ::pthread_setname_np(::pthread_self(), "kvh-script");
-    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
+    if (nice_ != 0) ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice_);
     std::unique_lock lock(mutex_);
     for (++idle_; posted_.wait(lock, stop, [this] { return !queue_.empty(); }); ++idle_) {
       --idle_;
@@ -53,6 +52,8 @@ class ScriptThreads {
     }
   }
 
+  const std::size_t most_threads_;
+  const int nice_;
   std::mutex mutex_;
   std::condition_variable_any posted_;
   std::deque<Work> queue_;

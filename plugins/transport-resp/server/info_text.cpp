@@ -46,7 +46,7 @@ void server_section(const Server& server, const KeyspaceCounts&, std::string& ou
   add(out, "redis_git_sha1", "00000000");
   add(out, "redis_git_dirty", "0");
   add(out, "redis_build_id", "0");
-  add(out, "redis_mode", server.is_sharded() ? "cluster" : "standalone");
+  add(out, "redis_mode", server.mode());
   add(out, "kvhost_version", server.node.host_version);
   add(out, "node_id", server.node.node_id);
   add(out, "os", "Linux");
@@ -140,13 +140,12 @@ void stats_section(const Server& server, const KeyspaceCounts&, std::string& out
 }
 
 void replication_section(const Server& server, const KeyspaceCounts&, std::string& out) {
-  const NodeStatus::Facts facts = server.node_status.facts();
-  add(out, "role", facts.is_replica ? "slave" : "master");
-  if (facts.is_replica) {
-    add(out, "master_host", facts.leader_host);
-    // The leader tells no port of this protocol: it is taken to be this node's.
-    add(out, "master_port", server.port.load());
-    add(out, "master_link_status", facts.leader_host.empty() ? "down" : "up");
+  const std::optional<Address> master = server.replicated_master();
+  add(out, "role", master ? "slave" : "master");
+  if (master) {
+    add(out, "master_host", master->host);
+    add(out, "master_port", master->port);
+    add(out, "master_link_status", master->host.empty() ? "down" : "up");
     add(out, "master_sync_in_progress", "0");
     add(out, "slave_read_only", "1");
   }
@@ -221,6 +220,7 @@ constexpr Section kSections[] = {{"server", "Server", true, &server_section},
                                  {"errorstats", "Errorstats", true, &errors_section},
                                  {"cluster", "Cluster", true, &cluster_section},
                                  {"keyspace", "Keyspace", true, &keyspace_section}};
+constexpr std::string_view kSentinelSections[] = {"server", "clients", "stats", "cpu"};
 
 bool wants(const std::vector<std::string>& sections, const Section& section) {
   if (sections.empty()) return section.is_usual;
@@ -241,11 +241,18 @@ std::string info_text(const Server& server, const std::vector<std::string>& sect
   std::string out;
   for (const Section& section : kSections) {
     if (!wants(sections, section)) continue;
+    if (server.is_sentinel_port && std::ranges::count(kSentinelSections, section.name) == 0) continue;
     if (!out.empty()) out.append("\r\n");
     out.append("# ").append(section.title).append("\r\n");
     section.write(server, keyspace, out);
   }
   return out;
+}
+
+std::string sentinel_info_text(const Server& server, const std::vector<std::string>& sections, std::string_view own_section) {
+  std::string out = info_text(server, sections, {});
+  if (!wants(sections, {"sentinel", "Sentinel", true, nullptr})) return out;
+  return out.append(out.empty() ? "" : "\r\n").append(own_section);
 }
 
 }  // namespace kvhost::resp

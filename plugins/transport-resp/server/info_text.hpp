@@ -19,5 +19,7 @@ inline constexpr uint64_t kMaxCountedKeys = 100'000;
 bool wants_keyspace(const std::vector<std::string>& sections);
 std::string info_text(const Server& server, const std::vector<std::string>& sections,
                       const KeyspaceCounts& keyspace);
+// The same for a sentinel port, whose last section is `own_section`.
+std::string sentinel_info_text(const Server& server, const std::vector<std::string>& sections, std::string_view own_section);
 
 }  // namespace kvhost::resp

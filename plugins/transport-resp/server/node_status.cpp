@@ -6,7 +6,6 @@
 #include <mutex>
 #include <utility>
 
-#include "kvhost/listen.hpp"
 #include "server/section_json.hpp"
 
 namespace kvhost::resp {
@@ -18,33 +17,16 @@ namespace json = boost::json;
 // Somewhat less than the second between two looks of an I/O thread.
 constexpr uint64_t kPauseNs = 900'000'000;
 
-// Out of "http://HOST:PORT" or "HOST:PORT".
-std::string host_of(std::string_view url) {
-  const std::size_t scheme = url.find("://");
-  if (scheme != std::string_view::npos) url.remove_prefix(scheme + 3);
-  url = url.substr(0, url.find('/'));
-  const auto address = Address::parse(url);
-  return address ? address->host : std::string(url);
-}
-
 }  // namespace
 
-NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
-                                          std::string_view config_text) {
+NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text) {
   const json::value status = parse_section(status_text);
-  const json::value config = parse_section(config_text);
   Facts facts;
   const json::value* const fault = value_at(status, "/engine/background_error");
   facts.takes_writes = fault == nullptr || fault->is_null();
   const std::string_view strategy = text_at(status, "/replication/strategy");
   facts.has_peers =
       !strategy.empty() && strategy != "none" && !is_at(status, "/replication/view/is_alone", true);
-  const std::string_view role = text_at(status, "/replication/role");
-  const json::value* const forward = value_at(config, "/replication/options/forward");
-  const bool is_forwarding = forward == nullptr || !forward->is_bool() || forward->get_bool();
-  facts.is_replica =
-      !is_forwarding && (role == "follower" || role == "candidate" || role == "learner");
-  facts.leader_host = host_of(text_at(status, "/replication/leader"));
   return facts;
 }
 
@@ -72,6 +54,7 @@ std::string_view NodeStatus::sync_policy(const kvh_store& store) {
 struct NodeStatus::Shared {
   std::mutex asking;  // held while the store answers
   const kvh_store* store = nullptr;
+  const SentinelView* sentinel = nullptr;
   std::atomic<bool> is_asked{false};
   mutable std::mutex mutex;
   Facts facts;
@@ -80,19 +63,19 @@ struct NodeStatus::Shared {
     const std::lock_guard lock(asking);
     is_asked = false;
     if (store == nullptr) return;
-    const Store asked(store);
-    const auto status = asked.session_info(KVH_NO_CLIENT, "status");
-    const auto config = asked.session_info(KVH_NO_CLIENT, "config");
+    sentinel->refresh();
+    const auto status = Store(store).session_info(KVH_NO_CLIENT, "status");
     if (!status) return;
-    Facts now = Facts::read(*status, config ? std::string_view(*config) : std::string_view());
+    const Facts now = Facts::read(*status);
     const std::lock_guard change(mutex);
-    facts = std::move(now);
+    facts = now;
   }
 };
 
-NodeStatus::NodeStatus(const kvh_store& store, Executor executor)
+NodeStatus::NodeStatus(const kvh_store& store, Executor executor, const SentinelView& sentinel)
     : executor_(executor), shared_(std::make_shared<Shared>()) {
   shared_->store = &store;
+  shared_->sentinel = &sentinel;
 }
 
 NodeStatus::Facts NodeStatus::facts() const {

@@ -14,6 +14,7 @@
 
 #include "kvhost/context.hpp"
 #include "kvhost/store.hpp"
+#include "server/sentinel_view.hpp"
 
 namespace kvhost::resp {
 
@@ -21,19 +22,17 @@ class NodeStatus {
  public:
   struct Facts {
     bool has_peers = false;
-    // Another node leads, and this one does not pass requests on to it.
-    bool is_replica = false;
-    std::string leader_host;  // empty where it is not known
     bool takes_writes = true;
 
-    // Out of the store's sections "status" and "config".
-    static Facts read(std::string_view status, std::string_view config);
+    // Out of the store's section "status".
+    static Facts read(std::string_view status);
   };
 
   // The node's durability as a value of Redis's appendfsync.
   static std::string_view sync_policy(const kvh_store& store);
 
-  NodeStatus(const kvh_store& store, Executor executor);
+  // Each look also refreshes `sentinel`, which must live until stop().
+  NodeStatus(const kvh_store& store, Executor executor, const SentinelView& sentinel);
   ~NodeStatus() { stop(); }
   NodeStatus(const NodeStatus&) = delete;
   NodeStatus& operator=(const NodeStatus&) = delete;

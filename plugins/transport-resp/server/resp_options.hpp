@@ -9,6 +9,7 @@
 
 #include "kvhost/config.hpp"
 #include "kvhost/options.hpp"
+#include "server/sentinel_view.hpp"
 
 namespace kvhost::resp {
 
@@ -19,8 +20,8 @@ inline constexpr auto kRespOptions = kvhost::options(
         .doc("the HOST:PORT that Sentinel clients are given for this member; by default it derives "
              "from `listen`"),
     kvhost::boolean("enable_sentinel", true)
-        .doc("whether to answer as a Redis Sentinel, and to disconnect the clients that "
-             "were refused for lack of a leader")
+        .doc("whether this port answers as a Redis Sentinel. With that, or with the transport "
+             "`sentinel`, it disconnects the clients that must look for another leader")
         .reloadable(),
     kvhost::string("sentinel_name")
         .doc("the master's name for Sentinel clients; by default the `cluster_id`, or \"kvhost\" "
@@ -86,6 +87,7 @@ inline constexpr auto kRespOptions = kvhost::options(
         .reloadable());
 
 struct RespOptions {
+  PortKind kind = PortKind::kData;
   std::string listen;
   std::string advertise;
   bool enable_sentinel = true;

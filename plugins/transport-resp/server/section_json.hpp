@@ -4,6 +4,7 @@
 #pragma once
 
 #include <boost/json.hpp>
+#include <span>
 #include <string_view>
 
 namespace kvhost::resp {
@@ -24,6 +25,13 @@ inline std::string_view text_at(const boost::json::value& root, std::string_view
   const boost::json::value* const found = value_at(root, path);
   if (found == nullptr || !found->is_string()) return {};
   return {found->get_string().data(), found->get_string().size()};
+}
+
+inline std::span<const boost::json::value> items_at(const boost::json::value& root,
+                                                    std::string_view path) {
+  const boost::json::value* const found = value_at(root, path);
+  if (found == nullptr || !found->is_array()) return {};
+  return {found->get_array().data(), found->get_array().size()};
 }
 
 inline bool is_at(const boost::json::value& root, std::string_view path, bool wanted) {

@@ -1,5 +1,5 @@
-// The cluster as a Redis Sentinel describes it: the leader is the master, and every member is both
-// a replica and a sentinel.
+// The cluster as a Redis Sentinel describes it. SENTINEL, ROLE, INFO and HELLO all answer from this
+// view, so they agree.
 //
 // Threads:   any.
 // Lifetime:  borrows the store.
@@ -18,49 +18,78 @@
 
 namespace kvhost::resp {
 
+// The transport `resp` serves the data, and the transport `sentinel` only describes the cluster.
+enum class PortKind : uint8_t { kData, kSentinel };
+
 struct SentinelMember {
   std::string id;
-  // Of its Redis port. The host is empty if only the client's connection can say it.
+  // The host is empty if only the client's connection can say it.
   Address address;
   bool is_self = false;
   bool is_up = true;
   bool is_voter = true;
+  bool forwards = true;  // As a follower, it takes writes, and its ROLE says "master".
 };
 
 struct SentinelCluster {
   std::string name;
+  std::string own_id;
   uint64_t term = 0;
-  std::string leader;  // empty unless it can take writes, as far as this node knows
-  std::vector<SentinelMember> members;  // this node first
+  uint64_t voters = 1;
+  std::string leader;                   // empty unless it can take writes, as far as is known here
+  std::vector<SentinelMember> members;  // those with a data port, at that port
+  std::vector<SentinelMember> sentinels;  // the other members, at their ports of this kind
+
+  // The leader even if it is down, or else the one before it.
+  std::optional<SentinelMember> last_leader{};
+  // False a few seconds after the last leader was lost, or when this node has lost the leadership.
+  bool is_last_leader_recent = false;
+  std::string leader_hint_host;  // for a leader whose data port is unknown
+
+  bool leads = false;
+  bool forwards = true;
+  bool is_replica = false;
+  bool is_expelled = false;
+  bool is_isolated = false;  // It is not a member, or it reaches no majority of the voters.
+  bool has_sentinel_port = false;
+  uint64_t demoted_ns = 0;  // when the node was seen to have lost the leadership
 
   const SentinelMember* master() const;
-  // The leader even if it is down, or during an election the one before it. ioredis gives up for
-  // good if +switch-master arrives while it finds no address to try.
-  std::optional<SentinelMember> last_leader{};
+  // The followers whose ROLE says "slave".
+  std::vector<SentinelMember> replicas() const;
+  // False if other members may have a leader that this one cannot learn of.
+  bool can_name_master() const { return master() != nullptr || (last_leader && !is_isolated); }
 };
 
 class SentinelView {
  public:
+  using Cluster = std::shared_ptr<const SentinelCluster>;
+
   // With an empty `name`, the master is named after the cluster_id.
-  SentinelView(Store store, bool uses_tls, std::string name)
-      : store_(store), uses_tls_(uses_tls), name_(std::move(name)) {}
+  SentinelView(Store store, PortKind kind, bool uses_tls, std::string name)
+      : store_(store), kind_(kind), uses_tls_(uses_tls), name_(std::move(name)) {}
 
   // Before the first connection. `address` is the advertised one, or that of the listener.
   void set_own_address(std::string address) { own_address_ = std::move(address); }
   // At most 2 ms old.
-  std::shared_ptr<const SentinelCluster> cluster(uint64_t now_ns);
+  Cluster cluster() const;
+  // Null unless this node is a replica. A node that forwards is never one, and is not asked.
+  Cluster cluster_if_replica() const;
+  // Call it regularly, so that the view notices the changes about which no client asks.
+  Cluster refresh() const;
 
  private:
   SentinelCluster read() const;
 
   const Store store_;
+  const PortKind kind_;
   const bool uses_tls_;
   const std::string name_;
   std::string own_address_;
-  std::mutex mutex_;  // guards the members below, and is not held while the store answers
-  std::shared_ptr<const SentinelCluster> latest_;
-  uint64_t stale_at_ns_ = 0;
-  uint64_t leader_seen_ns_ = 0;
+  mutable std::mutex mutex_;  // guards the members below, and is not held while the store answers
+  mutable Cluster latest_;
+  mutable uint64_t read_ns_ = 0;  // when the reading of latest_ began
+  mutable uint64_t leader_seen_ns_ = 0;
 };
 
 }  // namespace kvhost::resp

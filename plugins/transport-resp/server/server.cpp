@@ -38,17 +38,26 @@ Server::Server(const Context& context, const kvh_store& table, const RespOptions
       log(context.log()),
       run_id(random_run_id()),
       has_debug(options.enable_debug_command),
+      is_sentinel_port(options.kind == PortKind::kSentinel),
       metrics(context.metrics()),
       calls(all_commands().size()),
       rejected_calls(all_commands().size()),
       failed_calls(all_commands().size()),
-      node_status(table, context.executor()),
-      sentinel(Store(&table), node.uses_tls, options.sentinel_name),
+      sentinel(Store(&table), options.kind, node.uses_tls, options.sentinel_name),
+      node_status(table, context.executor(), sentinel),
       // The node takes SIGTERM as the wish to drain and leave.
       shut_down([] { ::kill(::getpid(), SIGTERM); }) {
   settings.max_bulk_bytes = node.max_value_bytes;
   settings.max_request_bytes = largest_request_bytes();
   apply(options);
+}
+
+std::optional<Address> Server::replicated_master() const {
+  const SentinelView::Cluster known = sentinel.cluster_if_replica();
+  if (known == nullptr) return std::nullopt;
+  if (const SentinelMember* const master = known->master()) return master->address;
+  // A leader before 0.5.0 does not report its ports.
+  return Address{known->last_leader ? "" : known->leader_hint_host, port};
 }
 
 Status Server::for_client(const Status& failure) const {

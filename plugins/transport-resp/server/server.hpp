@@ -11,13 +11,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "kvhost/context.hpp"
 #include "kvhost/store.hpp"
 #include "script/script_cache.hpp"
-#include "script/script_threads.hpp"
+#include "script/script_stages.hpp"
 #include "server/client.hpp"
 #include "server/error_stats.hpp"
 #include "server/key_arrivals.hpp"
@@ -92,6 +93,12 @@ class Server {
     return known != 0 ? known : unix_ms();
   }
   bool is_sharded() const { return Store(&store).is_sharded(); }
+  // As INFO and HELLO name it.
+  std::string_view mode() const {
+    return is_sentinel_port ? "sentinel" : is_sharded() ? "cluster" : "standalone";
+  }
+  // Empty unless this node is a replica. The host is empty while no leader is known.
+  std::optional<Address> replicated_master() const;
   // The error to send for a failure of the store. Cluster clients retry CLUSTERDOWN, but not the
   // other errors that mean that nothing was executed.
   Status for_client(const Status& failure) const;
@@ -105,6 +112,7 @@ class Server {
   const uint64_t started_unix_s = unix_ms() / 1000;
   const std::string run_id;
   const bool has_debug;
+  const bool is_sentinel_port;
 
   LiveSettings settings;
   RememberedSettings remembered;
@@ -118,18 +126,16 @@ class Server {
   RecentRate command_rate;
   RecentRate input_rate;  // of bytes
   RecentRate output_rate;
-  NodeStatus node_status;
   SentinelView sentinel;
+  NodeStatus node_status;
   ClientRegistry clients;
   MonitorHub monitors;
   KeyQueue keys;
-  KeyQueue large_scripts;  // see LargeScriptTurn
-  std::atomic<uint64_t> script_memory_waits_ns{0};  // the sum over all large scripts
   KeyArrivals arrivals;
   ScanCursors cursors;
   SlowLog slow_log;
   ScriptCache scripts;
-  ScriptThreads script_threads;
+  ScriptStages script_stages;
   LastKeyspaceCount keyspace;
   std::atomic<uint64_t> buffered_input{0};
   std::atomic<uint64_t> listed_bytes{0};  // of all ListedKeys

@@ -120,7 +120,8 @@ void session_hello(Session& session, Arguments words, ReplyWriter& reply) {
   if (hello.protocol) session.set_protocol(*hello.protocol);
   std::string text;
   ReplyWriter answer(text, session.protocol());
-  answer.map(7);
+  const Server& server = session.server();
+  answer.map(server.is_sentinel_port ? 6 : 7);
   answer.bulk("server");
   answer.bulk("redis");
   answer.bulk("version");
@@ -130,9 +131,11 @@ void session_hello(Session& session, Arguments words, ReplyWriter& reply) {
   answer.bulk("id");
   answer.integer(static_cast<int64_t>(session.client().id));
   answer.bulk("mode");
-  answer.bulk(session.server().is_sharded() ? "cluster" : "standalone");
-  answer.bulk("role");
-  answer.bulk(session.server().node_status.facts().is_replica ? "replica" : "master");
+  answer.bulk(server.mode());
+  if (!server.is_sentinel_port) {
+    answer.bulk("role");
+    answer.bulk(server.replicated_master() ? "replica" : "master");
+  }
   answer.bulk("modules");
   answer.array(0);
   reply.raw(text);

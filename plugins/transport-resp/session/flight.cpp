@@ -7,6 +7,7 @@ kvh_call Flight::call_in(uint32_t space) const {
   raw.size = sizeof(raw);
   raw.session = session_.store_session();
   raw.space = space;
+  raw.flags = KVH_CALL_READS_ON_FOLLOWER;
   return raw;
 }
 

@@ -80,7 +80,7 @@ int32_t GetFlight::read(std::span<const std::string_view> keys) {
   call.size = sizeof(call);
   call.session = session_->store_session();
   call.space = space_;
-  call.flags = keys.size() > 1 ? KVH_CALL_COMBINED : 0;
+  call.flags = KVH_CALL_READS_ON_FOLLOWER | (keys.size() > 1 ? KVH_CALL_COMBINED : 0);
   const kvh_store& store = session_->server().store;
   LoopServices& loop = session_->loop();
   kvh_error error = detail::make_error();

@@ -313,28 +313,30 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
   const auto run = [this, &step, &outcome, deadline](Sandbox& sandbox) noexcept {
     ReplyWriter reply(reply_, protocol_);
     outcome =
-        run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
-                         kind_ != Kind::kCommand, large_turn_.is_held(), listed_state_.snapshot()},
+        run_script_step({session_, view_, listed_spaces_, sandbox, stage_, deadline,
+                         kind_ != Kind::kCommand, large_turn_.is_held() && stage_ == ScriptStage::kLong, listed_state_.snapshot()},
                         *step.command, step.words(), reply);
     if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
         reply_.size() > LargeScriptTurn::kFreeBytes) {
       outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
     }
   };
-  if (uses_thread_ && !large_turn_.is_held() && has_large_input(steps_, view_)) {
+  const bool uses_thread = stage_ != ScriptStage::kLoop;
+  if (uses_thread && !large_turn_.is_held() && has_large_input(steps_, view_)) {
     outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
     return flight_.wait_if(false);
   }
-  if (uses_thread_) {
+  if (uses_thread) {
     step.own_words();
-    session_.server().script_threads.post([this, run](Sandbox& sandbox) {
+    ScriptThreads& threads = session_.server().script_stages.threads(stage_, large_turn_.is_held());
+    threads.post([this, run](Sandbox& sandbox) {
       run(sandbox);
       detail::swallowed([this] { session_.loop().mailbox.post(flight_); });
     });
   } else {
     run(session_.loop().sandbox);
   }
-  return flight_.wait_if(uses_thread_);
+  return flight_.wait_if(uses_thread);
 }
 
 // Returns false if the step does not fit into the batch, which then ends before it.
@@ -354,10 +356,17 @@ bool KeyFlight::seal_step(std::size_t index, ScriptOutcome& outcome) {
 Status KeyFlight::move_to_thread(const ScriptOutcome& outcome) {
   if (outcome.kind == ScriptOutcome::Kind::kFailed) return outcome.failure;
   // The script may never end, so it keeps its keys only when it has proved that it does.
-  if (conflicts_ < kMaxConflicts || outcome.kind != ScriptOutcome::Kind::kNeedsThread) {
+  if (conflicts_ < kMaxConflicts || outcome.kind != ScriptOutcome::Kind::kNeedsNextStage) {
     want_turns(conflicts_ >= kMaxConflicts);
   }
-  uses_thread_ = true;
+  const bool was_brief = stage_ == ScriptStage::kBrief;
+  if (outcome.kind == ScriptOutcome::Kind::kNeedsListing ||
+      (was_brief && outcome.kind == ScriptOutcome::Kind::kNeedsNextStage)) {
+    if (was_brief) large_turn_.release();
+    stage_ = ScriptStage::kLong;
+  } else if (stage_ == ScriptStage::kLoop) {
+    stage_ = ScriptStage::kBrief;
+  }
   release(reply_);
   return {};
 }
@@ -366,7 +375,7 @@ kvhost::Task KeyFlight::wait_for_memory() {
   KVHOST_INVARIANT(turns_taken_ == 0, "a script keeps its keys while it waits for memory");
   view_.restart(session_.server().now_ms());
   const auto timeout = static_cast<uint64_t>(session_.server().node.request_timeout.count());
-  return large_turn_.acquire(argument_bytes(steps_), timeout);
+  return large_turn_.acquire(stage_, argument_bytes(steps_), timeout);
 }
 
 // ---- the write

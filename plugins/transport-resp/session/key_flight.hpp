@@ -119,7 +119,7 @@ class KeyFlight {
   std::vector<uint64_t> turns_;
   std::size_t turns_taken_ = 0;
   std::size_t conflicts_ = 0;
-  bool uses_thread_ = false;  // for its scripts
+  ScriptStage stage_ = ScriptStage::kLoop;
   bool has_tried_write_ = false;
 };
 

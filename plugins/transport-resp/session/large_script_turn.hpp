@@ -2,7 +2,7 @@
 // script has run, but a script has no effect before its write, so it can run again:
 //
 //   1. A flight whose script turns out to be large drops its values and its reply.
-//   2. It waits for this turn, which one flight of the transport has at a time. It must not have
+//   2. It waits for this turn, which one flight of a ScriptStage has at a time. It must not have
 //      the turn of any key meanwhile, because the flight ahead of it may need that key.
 //   3. It waits until the node has memory for replies, and then starts again.
 //   4. It keeps the turn until the connection has the large reply, which then counts against the
@@ -35,20 +35,20 @@ class LargeScriptTurn {
   LargeScriptTurn(const LargeScriptTurn&) = delete;
   LargeScriptTurn& operator=(const LargeScriptTurn&) = delete;
 
-  bool is_held() const { return is_held_; }
+  bool is_held() const { return queue_ != nullptr; }
 
   // The flight's commands have `request_bytes`, which count against the budget while it waits.
-  kvhost::Task acquire(uint64_t request_bytes, uint64_t timeout_ns) {
-    KVHOST_INVARIANT(!is_held_, "a large script would wait for its own turn");
+  kvhost::Task acquire(ScriptStage stage, uint64_t request_bytes, uint64_t timeout_ns) {
+    KVHOST_INVARIANT(!is_held(), "a large script would wait for its own turn");
     Session& session = flight_.session();
-    std::atomic<uint64_t>& all_waits_ns = session.server().script_memory_waits_ns;
+    LargeScriptQueue& queue = session.server().script_stages.large_queue(stage);
+    std::atomic<uint64_t>& all_waits_ns = queue.memory_waits_ns;
     const uint64_t earlier_waits_ns = all_waits_ns;
     const uint64_t queued_ns = steady_ns();
-    const bool is_free =
-        session.server().large_scripts.acquire(kQueueKey, flight_, session.loop().mailbox);
+    const bool is_free = queue.turns.acquire(kQueueKey, flight_, session.loop().mailbox);
     session.set_waiting_input(request_bytes);
     co_await flight_.wait_if(!is_free);
-    is_held_ = true;
+    queue_ = &queue;
     // The time behind other scripts counts only as far as they have waited for memory.
     const uint64_t held_ns = steady_ns();
     const uint64_t waited_ns = std::min(all_waits_ns - earlier_waits_ns, held_ns - queued_ns);
@@ -65,14 +65,14 @@ class LargeScriptTurn {
                      "memory held by other large scripts or by unread replies");
   }
   void release() {
-    if (std::exchange(is_held_, false)) flight_.session().server().large_scripts.release(kQueueKey);
+    if (is_held()) std::exchange(queue_, nullptr)->turns.release(kQueueKey);
   }
 
  private:
   static constexpr uint64_t kQueueKey = 0;
 
   Flight& flight_;
-  bool is_held_ = false;
+  LargeScriptQueue* queue_ = nullptr;  // whose turn it holds
 };
 
 }  // namespace kvhost::resp

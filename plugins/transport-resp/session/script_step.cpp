@@ -22,7 +22,10 @@ constexpr std::size_t kMaxScriptBytes = 4 << 20;
 // The budget on an event loop.
 constexpr uint64_t kLoopInstructions = 20'000;
 constexpr uint64_t kLoopMemoryBytes = 1 << 20;
-// The budget on a thread without the LargeScriptTurn.
+// The budget of ScriptStage::kBrief.
+constexpr uint64_t kBriefInstructions = 500'000;
+constexpr std::chrono::milliseconds kBriefTime{200};
+// The budget on a thread, unless the script `may_be_large`.
 constexpr uint64_t kThreadMemoryBytes = 4 << 20;
 // The memory of a key in the view, apart from its bytes.
 constexpr int64_t kViewItemBytes = 256;
@@ -87,7 +90,8 @@ class ViewHost final : public ScriptHost {
     const std::size_t listed = place_.listed_spaces.size();
     note_listed_spaces(command, words, view_.space(), place_.listed_spaces);
     if (place_.listed_spaces.size() != listed) return interrupt(ScriptOutcome::Kind::kNeedsListing);
-    if (place_.is_on_loop) return interrupt(ScriptOutcome::Kind::kNeedsThread);
+    // A listing cannot be interrupted.
+    if (place_.stage != ScriptStage::kLong) return interrupt(ScriptOutcome::Kind::kNeedsListing);
     return list_view_and_wait({place_.session, command, words, view_, place_.listed_snapshot,
                                place_.session.server().settings.script_memory_bytes},
                               reply);
@@ -100,7 +104,8 @@ class ViewHost final : public ScriptHost {
     int64_t growth = -value_bytes(keys);
     for (const auto& [space, key] : keys) {
       if (view_.has(space, key)) continue;
-      if (place_.is_on_loop) return interrupt(ScriptOutcome::Kind::kNeedsThread);
+      if (place_.stage == ScriptStage::kLoop)
+        return interrupt(ScriptOutcome::Kind::kNeedsNextStage);
       KVHOST_TRY(load(space, key));
       growth += kViewItemBytes + 2 * static_cast<int64_t>(key.size());
       KVHOST_TRY(check_size(growth + value_bytes({{space, key}})));
@@ -122,7 +127,8 @@ class ViewHost final : public ScriptHost {
   Status check_size(int64_t bytes) {
     const uint64_t limit = place_.session.server().settings.script_memory_bytes;
     if (!place_.may_be_large && bytes > static_cast<int64_t>(kThreadMemoryBytes)) {
-      return interrupt(ScriptOutcome::Kind::kNeedsMemory);
+      return interrupt(place_.stage == ScriptStage::kLong ? ScriptOutcome::Kind::kNeedsMemory
+                                                          : ScriptOutcome::Kind::kNeedsNextStage);
     }
     if (bytes <= static_cast<int64_t>(limit)) return {};
     return {StatusCode::TOO_LARGE,
@@ -134,6 +140,7 @@ class ViewHost final : public ScriptHost {
     Call call;
     call.session = place_.session.store_session();
     call.space = space;
+    call.reads_on_follower = true;
     const auto done = std::make_shared<std::promise<Status>>();
     Store(&place_.session.server().store)
         .read(
@@ -184,14 +191,32 @@ ScriptLimits limits_at(const ScriptPlace& place) {
   const LiveSettings& settings = place.session.server().settings;
   const ScriptLimits full{settings.script_instructions, settings.script_memory_bytes,
                           place.deadline};
-  KVHOST_INVARIANT(!place.may_be_large || !place.is_on_loop, "a large script runs on a loop");
-  if (place.may_be_large) return full;
-  if (!place.is_on_loop) {
-    return {full.instructions, std::min(full.memory_bytes, kThreadMemoryBytes), full.deadline};
+  KVHOST_INVARIANT(!place.may_be_large || place.stage == ScriptStage::kLong,
+                   "a script has all memory before the last stage");
+  const auto within = [&](uint64_t instructions, uint64_t memory_bytes,
+                          std::chrono::nanoseconds time) {
+    return ScriptLimits{std::min(full.instructions, instructions),
+                        std::min(full.memory_bytes, memory_bytes),
+                        std::min(full.deadline, std::chrono::steady_clock::now() + time)};
+  };
+  if (place.stage == ScriptStage::kLoop) {
+    return within(kLoopInstructions, kLoopMemoryBytes, settings.script_loop_time);
   }
-  return {
-      std::min(full.instructions, kLoopInstructions), std::min(full.memory_bytes, kLoopMemoryBytes),
-      std::min(full.deadline, std::chrono::steady_clock::now() + settings.script_loop_time.load())};
+  if (place.stage == ScriptStage::kBrief) {
+    return within(kBriefInstructions, kThreadMemoryBytes, kBriefTime);
+  }
+  if (place.may_be_large) return full;
+  return {full.instructions, std::min(full.memory_bytes, kThreadMemoryBytes), full.deadline};
+}
+
+ScriptOutcome::Kind outcome_of(const Status& failure, const ScriptPlace& place) {
+  const bool lacks_memory = failure.reason() == kScriptMemoryExceeded;
+  const bool lacks_budget = lacks_memory || failure.reason() == kScriptTimeExceeded;
+  if (place.stage == ScriptStage::kLoop || (place.stage == ScriptStage::kBrief && lacks_budget)) {
+    return ScriptOutcome::Kind::kNeedsNextStage;
+  }
+  return lacks_memory && !place.may_be_large ? ScriptOutcome::Kind::kNeedsMemory
+                                             : ScriptOutcome::Kind::kFailed;
 }
 
 Status evaluate_script(const ScriptPlace& place, const Command& command, Arguments words,
@@ -233,12 +258,7 @@ ScriptOutcome run_script_step(const ScriptPlace& place, const Command& command, 
                [&] { outcome.failure = evaluate_script(place, command, words, reply, outcome); });
   place.view.select(space);
   if (!outcome.failure.is_ok() && outcome.kind == ScriptOutcome::Kind::kDone) {
-    outcome.kind =
-        place.is_on_loop ? ScriptOutcome::Kind::kNeedsThread : ScriptOutcome::Kind::kFailed;
-    if (!place.is_on_loop && !place.may_be_large &&
-        outcome.failure.reason() == kScriptMemoryExceeded) {
-      outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
-    }
+    outcome.kind = outcome_of(outcome.failure, place);
   }
   return outcome;
 }

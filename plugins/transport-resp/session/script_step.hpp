@@ -1,7 +1,8 @@
 // Runs EVAL, EVALSHA or SCRIPT LOAD over the view of a KeyFlight.
 //
 // A script first runs on the event loop, with a small budget. If that is not enough, or if the
-// script uses a key that the view lacks, the flight starts again and runs it on a script thread.
+// script uses a key that the view lacks, the flight starts again and runs it in the next
+// ScriptStage.
 //
 // Threads:   the loop's, or a script thread while the session waits.
 #pragma once
@@ -23,7 +24,7 @@ inline constexpr std::string_view kEvictedScript = "evicted-script";
 
 struct ScriptOutcome {
   // After any outcome but kDone, the view's changes and the reply are invalid.
-  enum class Kind : uint8_t { kDone, kNeedsThread, kNeedsListing, kNeedsMemory, kFailed };
+  enum class Kind : uint8_t { kDone, kNeedsNextStage, kNeedsListing, kNeedsMemory, kFailed };
   Kind kind = Kind::kDone;
   Status failure;
   std::size_t reads = 0;  // of keys that were not in the view
@@ -34,10 +35,10 @@ struct ScriptPlace {
   KeyView& view;
   std::set<uint32_t>& listed_spaces;  // gains those that the script needs
   Sandbox& sandbox;
-  bool is_on_loop = true;
+  ScriptStage stage = ScriptStage::kLoop;
   std::chrono::steady_clock::time_point deadline;
   bool is_in_transaction = false;
-  bool may_be_large = false;     // the flight has the LargeScriptTurn
+  bool may_be_large = false;     // the flight has the LargeScriptTurn of the last stage
   uint64_t listed_snapshot = 0;  // the state that the listings of `listed_spaces` read
 };
 

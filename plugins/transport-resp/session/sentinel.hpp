@@ -8,13 +8,10 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
-#include <string>
-#include <string_view>
 
 #include "command/command.hpp"
 #include "kvhost/task.hpp"
-#include "server/sentinel_view.hpp"
+#include "session/sentinel_events.hpp"
 
 namespace kvhost::resp {
 
@@ -22,12 +19,15 @@ class Sentinel {
  public:
   // Whether the command is SENTINEL, or subscribes to or unsubscribes from its events.
   static bool is_command(Arguments words);
+  // Whether a sentinel port executes the command as a data port does.
+  static bool is_shared_with_data_port(const Command& command);
 
   explicit Sentinel(Session& session) : session_(session) {}
 
-  bool is_subscribed() const { return !channels_.empty() || !patterns_.empty(); }
-  // Answers a command for which is_command() is true. If is_waiting() afterwards, there is no reply
-  // yet, and the session must repeat the call before it takes another command.
+  bool is_subscribed() const { return events_.is_subscribed(); }
+  // Answers a command for which is_command() is true, or on a sentinel port any that is not shared.
+  // If is_waiting() afterwards, there is no reply yet, and the session must repeat the call before
+  // it takes another command.
   void answer(Arguments words);
   bool is_waiting() const { return probe_ == Probe::kPending; }
   bool has_asked() const { return probe_ != Probe::kNone; }
@@ -36,33 +36,22 @@ class Sentinel {
   bool answers_while_subscribed(Arguments words);
   // A command has failed for lack of a quorum, or has timed out.
   void note_refusal() { was_refused_ = true; }
+  // A command has failed because this node does not lead.
+  void note_referral() { was_referred_ = true; }
   // Publishes the changes of the cluster. Call it regularly. Returns false if the connection should
   // close, which is what makes most clients look for the master elsewhere.
   bool look();
 
  private:
-  using Names = std::set<std::string, std::less<>>;
   enum class Probe : uint8_t { kNone, kPending, kAnswered, kFailed };
 
   Detached probe_master();
-  void describe(Arguments words, ReplyWriter& reply) const;
-  void write_member(const SentinelCluster& cluster, const SentinelMember& member,
-                    std::string_view role, ReplyWriter& reply) const;
-  void subscribe(const std::string& command, Arguments names, ReplyWriter& reply);
-  void publish_changes(const SentinelCluster& known, const SentinelMember& master);
-  void publish(std::string_view channel, const std::string& text);
-  Address address_of(const SentinelMember& member) const;
-  std::string address_words(const SentinelMember& member) const;
-  std::shared_ptr<const SentinelCluster> cluster() const;
 
   Session& session_;
-  Names channels_;
-  Names patterns_;
-  std::string known_master_;  // "HOST PORT", as it was last published or at the subscription
-  std::string seen_master_;   // the same at the last look()
-  Names down_;                // the ids of the replicas for which +sdown was published
+  SentinelEvents events_{session_};
   Probe probe_ = Probe::kNone;
   bool was_refused_ = false;
+  bool was_referred_ = false;
   std::optional<uint64_t> lacks_master_since_ns_;
 };
 

@@ -19,13 +19,12 @@ void session_time(Session&, Arguments, ReplyWriter& reply) {
 }
 
 void session_role(Session& session, Arguments, ReplyWriter& reply) {
-  const NodeStatus::Facts facts = session.server().node_status.facts();
-  if (facts.is_replica) {
+  if (const std::optional<Address> master = session.server().replicated_master()) {
     reply.array(5);
     reply.bulk("slave");
-    reply.bulk(facts.leader_host);
-    reply.integer(session.server().port);
-    reply.bulk(facts.leader_host.empty() ? "connect" : "connected");
+    reply.bulk(master->host);
+    reply.integer(master->port);
+    reply.bulk(master->host.empty() ? "connect" : "connected");
     return reply.integer(0);
   }
   reply.array(3);

@@ -200,15 +200,26 @@ bool Session::is_over_output_limit() const {
 
 // ---- one command
 
+bool Session::is_for_sentinel(const Command* command, Arguments words) const {
+  if (loop_.server.is_sentinel_port) {
+    return command == nullptr || !Sentinel::is_shared_with_data_port(*command);
+  }
+  // A command that has waited for its answer still gets it.
+  return command == nullptr && !transaction_.is_open() && Sentinel::is_command(words) &&
+         (loop_.server.settings.is_sentinel || (sentinel_ != nullptr && sentinel_->has_asked()));
+}
+
+Sentinel& Session::as_sentinel() {
+  if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
+  return *sentinel_;
+}
+
 const Command* Session::look_up(Arguments words) {
   if (sentinel_ != nullptr && sentinel_->answers_while_subscribed(words)) return nullptr;
   const Command* command = find_command(words[0]);
   if (command == nullptr && refuses_http(words[0])) return nullptr;
-  // A command that has waited for its answer still gets it.
-  if (command == nullptr && !transaction_.is_open() && Sentinel::is_command(words) &&
-      (server().settings.is_sentinel || (sentinel_ != nullptr && sentinel_->has_asked()))) {
-    if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
-    sentinel_->answer(words);
+  if (is_for_sentinel(command, words)) {
+    as_sentinel().answer(words);
     return nullptr;
   }
   if (command == nullptr) {

@@ -183,6 +183,9 @@ class Session {
   bool must_wait_to_write(const Command& command, Arguments words);
   void end_key_wait();
   bool run_direct(const Command& command, Arguments words, Touch touch);
+  // `command` is null if the table does not have it.
+  bool is_for_sentinel(const Command* command, Arguments words) const;
+  Sentinel& as_sentinel();
   const Command* look_up(Arguments words);
   void protocol_error();
   bool refuses_http(std::string_view word);

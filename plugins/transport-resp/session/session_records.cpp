@@ -89,9 +89,9 @@ void Session::note_error(const Command* command, std::string_view reply) {
   server().errors.count(reply);
   if (reply.starts_with("-NOREPLICAS ") ||
       (reply.starts_with("-TIMEOUT ") && !server().is_sharded())) {
-    if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
-    sentinel_->note_refusal();
+    as_sentinel().note_refusal();
   }
+  if (reply.starts_with("-READONLY ")) as_sentinel().note_referral();
   if (command == nullptr) return;
   server().failed_calls[command->index].fetch_add(1, std::memory_order_relaxed);
 }

@@ -45,6 +45,7 @@ struct Call {
   std::optional<Moment> at{};
   bool is_tracked = false;       // see KVH_CALL_TRACKED, and tracking.hpp
   bool keeps_preceding = false;  // see KVH_CALL_KEEP_PRECEDING
+  bool reads_on_follower = false;  // see KVH_CALL_READS_ON_FOLLOWER
 
   kvh_call to_abi() const {
     const uint32_t at_flag = at && at->is_time() ? KVH_CALL_AT_TIME : KVH_CALL_AT_VERSION;
@@ -52,7 +53,8 @@ struct Call {
             space,
             static_cast<uint32_t>(read_level),
             (at ? at_flag : 0) | (is_tracked ? KVH_CALL_TRACKED : 0) |
-                (keeps_preceding ? KVH_CALL_KEEP_PRECEDING : 0),
+                (keeps_preceding ? KVH_CALL_KEEP_PRECEDING : 0) |
+                (reads_on_follower ? KVH_CALL_READS_ON_FOLLOWER : 0),
             session,
             deadline_ns,
             token,

@@ -9,7 +9,10 @@ const sentinels = members.map((one) => ({ host: one.split(":")[0], port: Number(
 
 async function connect() {
   if (prefix.startsWith("node")) {
-    const client = require("redis").createSentinel({ name, sentinelRootNodes: sentinels });
+    const client = require("redis").createSentinel({
+      name, sentinelRootNodes: sentinels,
+      sentinelClientOptions: { socket: { socketTimeout: 2000 }, pingInterval: 500 },
+    });
     return client.on("error", () => {}).connect();
   }
   const Redis = require("ioredis");

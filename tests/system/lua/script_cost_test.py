@@ -5,9 +5,9 @@ import re
 import subprocess
 import tomllib
 
-from nodes import PATIENCE_S, SANITIZED, kvctl
+from nodes import PATIENCE_S, SANITIZED, kvctl, wait_until
 from script_test import ScriptFieldTest
-from secure import RESP, token
+from secure import RESP, Redis, token
 
 LINES = ("a" * 19 + "\n") * 50_000
 
@@ -53,6 +53,31 @@ class Work(ScriptFieldTest):
         self.assertIn("time limit", redis("EVAL", "return #cjson.decode(ARGV[1])", 0, text))
         self.assertEqual(redis("EVAL", "return cjson.decode('[7]')", 0), [7])
         self.one.stop()
+
+
+class Queues(ScriptFieldTest):
+    def test_a_short_script_does_not_wait_for_long_ones(self):
+        redis = self.connect({"node.request_timeout": "1h"}, script_instruction_limit=10 ** 15)
+        redis("MSET", "small", "v", "large", "x" * 300_000, "huge", "x" * 1_100_000)
+        # They take every thread for long scripts, and the turn of the large ones.
+        for argument in [""] * 8 + ["x" * 300_000] * 2:
+            self.keep(Redis(self.one.host)).send(("EVAL", "while true do end", 0, argument))
+        wait_until(lambda: redis("CLIENT", "LIST").count("cmd=eval") == 10, "all have begun")
+        for _ in range(20):
+            for key, size in ("small", 1), ("large", 300_000), ("huge", 1_100_000):
+                self.assertEqual(len(redis("EVAL", "return redis.call('get', KEYS[1])", 1, key)),
+                                 size)
+                self.assertEqual(len(redis("EVAL", f"return redis.call('get', '{key}')", 0)), size)
+        self.one.kill()
+
+    def test_a_large_script_does_not_wait_for_a_thread_while_it_has_the_turn(self):
+        redis = self.connect({"node.request_timeout": "1h"}, script_instruction_limit=10 ** 15)
+        for _ in range(8):
+            self.keep(Redis(self.one.host)).send(("EVAL", "while true do end", 0))
+        wait_until(lambda: redis("CLIENT", "LIST").count("cmd=eval") == 8, "all have begun")
+        for _ in range(5):
+            self.assertEqual(redis("EVAL", "return #ARGV[1]", 0, "x" * 6_000_000), 6_000_000)
+        self.one.kill()
 
 
 class Memory(ScriptFieldTest):

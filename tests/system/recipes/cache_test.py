@@ -30,7 +30,7 @@ class Headers(FieldTest):
                 reply = node.request("GET", target, port=port)
                 self.assertEqual(reply.headers.get_all("Cache-Control"), ["no-store"])
 
-    def test_every_route_and_the_metrics(self):
+    def test_every_route(self):
         node = self.node().start().wait_ready()
         node.put("1")
         paths = node.request("GET", "/v1/openapi.json").body["paths"]
@@ -39,7 +39,6 @@ class Headers(FieldTest):
                    for path in paths]
         self.assertIn("/v1/raw/1", targets)
         self.check(node, 18080, targets + ["/absent", "/v1/console", "/v1/console/", "/%"])
-        self.check(node, 12112, ["/metrics", "/absent"])
 
 
 class EtcdHeaders(FieldTest):
@@ -82,7 +81,7 @@ class Varnish(PageFieldTest):
     def test_a_stopped_node_does_not_look_healthy(self):
         node = add_etcd(self, self.node()).start().wait_ready()
         probes = [(18080, "/v1/health"), (18080, "/v1/ready"), (18080, "/v1/status"),
-                  (12379, "/livez"), (12379, "/version"), (12112, "/metrics")]
+                  (12379, "/livez"), (12379, "/version")]
         for port in dict(probes):
             self.varnish(port, "-b", f"{node.host}:{port}")
         self.assertEqual({ask(port, "GET", path).status for port, path in probes}, {200})

@@ -50,7 +50,8 @@ class Walk(SecureFieldTest):
             return {(method, path): http(
                 # The stream of a watch does not end.
                 "HEAD" if (path, user) == ("/v1/watch", "root") else method,
-                path.format(key=PRIVATE, command="sync", file="", id=LEASE),
+                path.format(key=PRIVATE, command="sync", file="", id=LEASE)
+                + (f"?key={PRIVATE}" if path == "/v1/lease-of" else ""),
                 user and bearer(token(user)),
                 bodies.get(method, bodies.get(path))).status for method, path in routes}
 

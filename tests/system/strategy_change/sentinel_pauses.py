@@ -9,7 +9,7 @@ from nodes import SUBNET, wait_until
 from programs import Program
 from requirements import TOOLS
 from secure import RESP, Redis, SecureFieldTest
-from sentinel_test import Writers, as_map
+from sentinels import Writers, as_map
 
 VALKEY = TOOLS / "valkey/bin"
 SERVER, SENTINEL = 7001, 7002

@@ -1,58 +1,10 @@
 """Stock Sentinel clients follow the leader through each change of a cluster."""
-import re
 import time
-import unittest
-from pathlib import Path
 
 from changes import change
 from nodes import BUILD, wait_until
-from programs import Program
-from requirements import INSTALL, TOOLS, node_modules, program
 from secure import RESP, Authority, Redis, SecureFieldTest, bearer, token
-
-SOURCES = Path(__file__).resolve().parents[2] / "support/sentinel_clients"
-
-
-def commands():
-    python, go = TOOLS / "redis-py/bin/python", BUILD / "tests/support/sentinel_writer"
-    if not python.exists() or not go.exists():
-        raise unittest.SkipTest(f"redis-py or go-redis is not installed; {INSTALL}")
-    node = (program("node"), SOURCES / "writer.js")
-    return {"redis-py": (python, SOURCES / "writer.py"), "ioredis": node, "node-redis": node,
-            "go-redis": (go,)}
-
-
-def as_map(fields):
-    return dict(zip(fields[::2], fields[1::2]))
-
-
-class Writers:
-    def __init__(self, test, name, addresses, clients=None, **environment):
-        self.programs = {
-            client: Program(test, *command, name, f"{client}/", *addresses,
-                            NODE_PATH=node_modules(), **environment)
-            for client, command in commands().items() if clients is None or client in clients}
-        self.await_writes("the start", time.time())
-
-    def written(self, client):
-        found = re.findall(r"written (\d+) ([\d.]+)\n", self.programs[client].output())
-        return {f"{client}/{number}": float(at) for number, at in found}
-
-    def await_writes(self, event, since):
-        """Waits until each client has gone on writing, and returns its longest pause."""
-        now, pauses = time.time(), {}
-        for client, running in self.programs.items():
-            running.wait_until(lambda: sum(at > now for at in self.written(client).values()) > 20,
-                               f"{client} writes after {event}")
-            times = [since] + [at for at in self.written(client).values() if at > since]
-            pauses[client] = max(later - earlier for earlier, later in zip(times, times[1:]))
-        return pauses
-
-    def stop(self):
-        """Returns the acknowledged keys."""
-        for running in self.programs.values():
-            running.kill()
-        return {key for client in self.programs for key in self.written(client)}
+from sentinels import Writers, as_map
 
 
 class Failovers:
@@ -157,8 +109,8 @@ class RaftSentinels(SecureFieldTest):
         ask = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "field")
         wait_until(lambda: client(*ask) == [first.host, str(RESP)]
                    and len(client("SENTINEL", "SENTINELS", "field")) == 2, "it knows the members")
-        self.assertEqual({as_map(one)["ip"] for one in client("SENTINEL", "REPLICAS", "field")},
-                         {second.host, "db3.example"})
+        self.assertEqual({as_map(one)["ip"] for one in client("SENTINEL", "SENTINELS", "field")},
+                         {first.host, "db3.example"})
         self.assertIn("is named field", client("SENTINEL", "MASTER", "mymaster"))
         self.assertIn("does not support pub/sub", client("SUBSCRIBE", "news"))
         self.assertEqual(listener("SUBSCRIBE", "+switch-master"),
@@ -176,17 +128,6 @@ class RaftSentinels(SecureFieldTest):
         self.assertIn("s_down", as_map(client("SENTINEL", "MASTERS")[0])["flags"])
         self.assertIn("MASTERDOWN", client("SENTINEL", "MASTER", "field"))
 
-    def test_clients_leave_a_frozen_leader(self):
-        nodes = self.cluster(3)
-        self.make_leader(nodes[0], nodes)
-        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes],
-                          ("redis-py", "ioredis"))
-        began = time.time()
-        nodes[0].pause()
-        writers.await_writes("a frozen leader", began)
-        self.assertLessEqual(writers.stop(), nodes[1].get_all().keys())
-        nodes[0].kill()
-
     def test_a_follower_stands_in_for_a_leader_without_a_redis_port(self):
         leader, follower, _ = nodes = self.members(3)
         del leader.config["transport"][2]
@@ -202,7 +143,7 @@ class RaftSentinels(SecureFieldTest):
         self.make_leader(leader, nodes)
         listener = self.keep(Redis(leader.host))
         wait_until(lambda: [as_map(one)["flags"] for one in
-                            listener("SENTINEL", "REPLICAS", "field")] == ["slave"] * 2,
+                            listener("SENTINEL", "SENTINELS", "field")] == ["sentinel"] * 2,
                    "both followers are up")
         listener("PSUBSCRIBE", "[-+]sdown")
         for event, channel in (follower.kill, "+sdown"), (follower.start, "-sdown"):

@@ -108,6 +108,9 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
     out.feature_level = found.feature_level;
     out.members_with_other_limits = foreign_text(found.members_with_other_limits);
     out.members_with_other_access = foreign_text(found.members_with_other_access);
+    if (!found.members_with_other_forwarding.empty()) {
+      out.members_with_other_forwarding = foreign_text(found.members_with_other_forwarding);
+    }
     json::object& endpoints = out.member_endpoints.emplace().emplace_object();
     for (const auto& [id, text] : core.node->membership.member_endpoints()) {
       if (is_utf8(id)) endpoints[id] = embedded(text);

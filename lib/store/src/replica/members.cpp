@@ -93,7 +93,8 @@ std::string Members::report() const {
                              {"max_value", limits_.value},
                              {"max_batch", limits_.batch},
                              {"access", access_digest_.load()},
-                             {"full", is_full_ ? 1 : 0}};
+                             {"full", is_full_ ? 1 : 0},
+                             {"forwards", forwards_ ? 1 : 0}};
   if (levels_.wanted > kLastAutomaticLevel) fields["wanted_level"] = levels_.wanted;
   if (const ReplicaMonitor* const own = monitor()) fields["disk"] = own->report();
   // Only kvctl needs the endpoints, so they give way.
@@ -123,6 +124,9 @@ Status Members::take_report(std::string_view id, std::string_view report, bool h
     peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
     if (is_valid && fields.get_object().contains("access")) peer.access_digest = number("access");
     if (is_valid && fields.get_object().contains("full")) peer.is_full = number("full") != 0;
+    if (is_valid && fields.get_object().contains("forwards")) {
+      peer.forwards = number("forwards") != 0;
+    }
     if (is_valid && fields.get_object().contains("wanted_level")) {
       peer.wanted_level = number("wanted_level");
     }
@@ -293,6 +297,10 @@ std::string Members::with_other_limits() const {
 
 std::string Members::with_other_access() const {
   return members_where([&](const Peer& peer) { return peer.access_digest != access_digest_; });
+}
+
+std::string Members::with_other_forwarding() const {
+  return members_where([&](const Peer& peer) { return peer.forwards == !forwards_; });
 }
 
 std::string Members::members_where(const std::function<bool(const Peer&)>& differs) const {

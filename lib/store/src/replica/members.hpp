@@ -75,6 +75,10 @@ class Members {
   // The members whose users or roles differ from this node's, separated by commas.
   std::string with_other_access() const;
   // Whether this node's disk is too full for new data.
+  // The strategy's option `forward`.
+  void set_forwards(bool forwards) { forwards_ = forwards; }
+  // The members that report the other value of that option, separated by commas.
+  std::string with_other_forwarding() const;
   void set_full(bool is_full) { is_full_ = is_full; }
   struct ByFreeSpace {
     std::vector<std::string> full;  // as they have recently reported
@@ -97,6 +101,7 @@ class Members {
     std::optional<MemberLimits> limits;
     uint64_t access_digest = 0;
     bool is_full = false;
+    std::optional<bool> forwards;  // not reported before 0.6.0
     std::string endpoints;
   };
   // Null unless the member has reported recently. Requires the mutex.
@@ -114,6 +119,7 @@ class Members {
   std::atomic<uint64_t> access_digest_{0};
   std::atomic<bool> is_assumed_alone_{false};
   std::atomic<bool> is_full_{false};
+  std::atomic<bool> forwards_{true};
   std::atomic<bool> have_other_limits_{false};
 
   mutable std::mutex mutex_;

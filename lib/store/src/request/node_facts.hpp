@@ -41,6 +41,7 @@ struct NodeFindings {
   std::string members_with_other_limits;
   uint64_t dropped_audit_events = 0;
   std::string members_with_other_access{};
+  std::string members_with_other_forwarding{};
   std::vector<CertificateExpiry> certificates{};
   bool has_last_reload_failed = false;
   uint64_t disk_free_bytes = 0;

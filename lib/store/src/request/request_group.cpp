@@ -64,8 +64,10 @@ void RequestGroup::start_deferred() noexcept {
 
 void RequestGroup::add_barrier(const kvh_call& call, Ordering::BarrierDone done) {
   if (!may_share(call, monotonic_ns())) return core_->ordering->read_barrier(call, std::move(done));
-  while (readers_ != nullptr && !(barrier_call_.read_level == call.read_level &&
-                                  are_close(barrier_call_.deadline_ns, call.deadline_ns))) {
+  while (readers_ != nullptr &&
+         !(barrier_call_.read_level == call.read_level &&
+           ((barrier_call_.flags ^ call.flags) & KVH_CALL_READS_ON_FOLLOWER) == 0 &&
+           are_close(barrier_call_.deadline_ns, call.deadline_ns))) {
     submit_barrier();
   }
   if (readers_ == nullptr) {

@@ -56,6 +56,7 @@ void ClusterNode::read(const kvh_call& call, BarrierDone done) {
   Request request;
   request.kind = ForwardKind::kBarrier;
   request.level = call.read_level;
+  request.reads_on_follower = (call.flags & KVH_CALL_READS_ON_FOLLOWER) != 0;
   if (request.level == KVH_READ_DEFAULT) {
     request.level = is_linearizable_ ? KVH_READ_LINEARIZABLE : KVH_READ_LEADER;
   }
@@ -110,7 +111,8 @@ void ClusterNode::take_requests() {
       replica_->propose(origin, request.deadline, std::move(request.batches), time, actions_);
     } else {
       barriers_.emplace(origin.request, *request.barrier);
-      replica_->read(origin, request.level, request.deadline, time, actions_);
+      replica_->read(origin, request.level, request.deadline, time, actions_,
+                     request.reads_on_follower);
     }
   }
   touch();

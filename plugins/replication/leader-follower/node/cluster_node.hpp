@@ -64,6 +64,7 @@ class ClusterNode {
   struct Request {
     ForwardKind kind = ForwardKind::kPropose;
     uint32_t level = 0;
+    bool reads_on_follower = false;
     Nanos deadline = 0;
     std::vector<DraftPayload> batches;
     std::optional<ProposalDone> proposal;

@@ -241,8 +241,11 @@ void Replica::propose(Origin origin, Nanos deadline, std::vector<DraftPayload> b
   submit({origin, ForwardKind::kPropose, 0, deadline, std::move(batches)}, now, out);
 }
 
-void Replica::read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out) {
-  submit({origin, ForwardKind::kBarrier, level, deadline}, now, out);
+void Replica::read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out,
+                   bool on_follower) {
+  Held held{origin, ForwardKind::kBarrier, level, deadline};
+  held.reads_on_follower = on_follower;
+  submit(std::move(held), now, out);
 }
 
 void Replica::forwarded(NodeKey from, Forward request, Nanos now, Actions& out) {

@@ -69,7 +69,8 @@ class Replica {
   void state_durable(uint64_t index) { applier_.state_durable(index); }
   void propose(Origin origin, Nanos deadline, std::vector<DraftPayload> batches, Nanos now,
                Actions& out);
-  void read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out);
+  void read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out,
+            bool on_follower = false);
   void forwarded(NodeKey from, Forward request, Nanos now, Actions& out);
 
   // One attempt of the command `form`. Returns 0 if the cluster exists, and otherwise the node that

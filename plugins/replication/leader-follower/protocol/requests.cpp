@@ -47,7 +47,7 @@ bool Requests::forward(Held& held, NodeKey leader, Nanos now, Actions& out) {
   }
   if (!log_.is_member() || !peers_.is_usable(leader)) return false;
   if (applier_.is_stalled() && held.kind == ForwardKind::kBarrier) return false;
-  if (!settings_.forwards) {
+  if (!settings_.forwards && !held.reads_on_follower) {
     held.refuse(no_leader(leader), out);
     return true;
   }

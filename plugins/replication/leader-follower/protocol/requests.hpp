@@ -27,6 +27,7 @@ struct Held {
   std::vector<DraftPayload> batches = {};
   Nanos until = 0;  // refused after this unless it could be begun
   Nanos not_before = 0;
+  bool reads_on_follower = false;  // see KVH_CALL_READS_ON_FOLLOWER
 
   // The refusal must precede the deadline, at which the caller reports an unknown outcome.
   void start_waiting(Nanos now, Nanos limit) {

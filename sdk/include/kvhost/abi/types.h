@@ -120,6 +120,9 @@ typedef struct kvh_bytes_sink {
  * KVH_FORBIDDEN before anything is written, and the caller repeats each request in its own session.
  * Since ABI 1.5. */
 #define KVH_CALL_OF_SEVERAL_CLIENTS 64u
+/* A follower that refers its clients to the leader still serves this read, at the requested level.
+ * A strategy may ignore it. Since ABI 1.5. */
+#define KVH_CALL_READS_ON_FOLLOWER 128u
 
 /* The circumstances of one request. */
 typedef struct kvh_call {

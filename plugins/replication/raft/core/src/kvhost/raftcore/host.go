@@ -49,8 +49,8 @@ static void host_applied(kvr_host* h, kvr_position* out) { h->applied(h->self, o
 static void host_durable(kvr_host* h, kvr_position* out) { h->durable(h->self, out); }
 static uint32_t host_has_data(kvr_host* h) { return h->has_data(h->self); }
 static uint64_t host_now_ms(kvr_host* h) { return h->now_ms(h->self); }
-static void host_role_changed(kvr_host* h, uint32_t role, const char* text, uint64_t size) {
-  h->role_changed(h->self, role, text, size);
+static void host_role_changed(kvr_host* h, uint32_t role, const char* id, uint64_t id_size, const char* text, uint64_t size) {
+  h->role_changed(h->self, role, id, id_size, text, size);
 }
 static uint32_t host_can_checkpoint(kvr_host* h) { return h->can_checkpoint(h->self); }
 static int32_t host_checkpoint_open(kvr_host* h, uint64_t* id, kvr_position* at, kvr_buffer* manifest, kvr_error* e) {
@@ -255,9 +255,10 @@ func (h *cHost) Durable() raftnode.Position {
 func (h *cHost) HasData() bool { return C.host_has_data(h.host) != 0 }
 func (h *cHost) NowMs() uint64 { return uint64(C.host_now_ms(h.host)) }
 
-func (h *cHost) RoleChanged(role int, leaderAdvertise string) {
+func (h *cHost) RoleChanged(role int, leaderID, leaderAdvertise string) {
+	id, idSize := lend([]byte(leaderID))
 	data, size := lend([]byte(leaderAdvertise))
-	C.host_role_changed(h.host, C.uint32_t(role), data, size)
+	C.host_role_changed(h.host, C.uint32_t(role), id, idSize, data, size)
 }
 
 func (h *cHost) CanCheckpoint() bool { return C.host_can_checkpoint(h.host) != 0 }

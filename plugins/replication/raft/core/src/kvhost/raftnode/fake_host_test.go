@@ -313,7 +313,7 @@ func (h *fakeHost) HasData() bool {
 
 func (h *fakeHost) NowMs() uint64 { return uint64(time.Now().UnixMilli()) }
 
-func (h *fakeHost) RoleChanged(role int, leader string) {
+func (h *fakeHost) RoleChanged(role int, _, leader string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.role, h.leader = role, leader

@@ -133,7 +133,7 @@ type Host interface {
 	HasData() bool
 	NowMs() uint64
 	// RoleChanged tells role and leader; serves: this node is a leader that may answer reads.
-	RoleChanged(role int, leaderAdvertise string)
+	RoleChanged(role int, leaderID, leaderAdvertise string)
 
 	CanCheckpoint() bool
 	CheckpointOpen() (id uint64, at Position, manifest []byte, err error)

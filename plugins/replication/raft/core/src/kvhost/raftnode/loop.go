@@ -292,7 +292,7 @@ func (n *Node) tellRole(r *runningRaft) {
 	case known:
 		n.host.Log(LogInfo, fmt.Sprintf("following leader %s in term %d", member.ID, r.node.BasicStatus().Term))
 	}
-	n.host.RoleChanged(role, advertise)
+	n.host.RoleChanged(role, member.ID, advertise)
 }
 
 // mark lets the log begin later, where the state machine holds the past durably.
