@@ -24,6 +24,7 @@ namespace {
 struct Renewal {
   std::filesystem::path directory;
   std::map<std::filesystem::path, std::string> files = {};  // the new contents
+  std::map<std::string, std::string> new_hosts = {};        // by node id
   std::vector<std::string> renewed = {};
   std::vector<std::string> skipped = {};
 };
@@ -35,7 +36,8 @@ Result<std::string> renewed_text(Renewal& renewal, const std::string& name,
   tls::KeyPair authority;
   KVHOST_TRY_ASSIGN(authority.certificate, read_init_file(renewal.directory / (stem + ".crt")));
   KVHOST_TRY_ASSIGN(authority.key, read_init_file(renewal.directory / (stem + ".key")));
-  const auto result = tls::renew_certificate(authority, text, kCertificateDays);
+  const std::string& new_host = renewal.new_hosts[name.substr(0, name.find('/'))];
+  const auto result = tls::renew_certificate(authority, text, kCertificateDays, new_host);
   if (!result)
     return result.error().with_context("cannot renew " + name + " with " + stem + ".key");
   (result->has_value() ? renewal.renewed : renewal.skipped).push_back(name);
@@ -138,6 +140,11 @@ Status run_cert_renew(Invocation& call) {
   Renewal renewal{std::filesystem::absolute(call.arguments[0]).lexically_normal()};
   const std::filesystem::path secret = renewal.directory / "secret.yaml";
   std::error_code failure;
+  if (call.has("hosts")) {
+    KVHOST_TRY_ASSIGN(const Layout layout, Layout::moved(call, renewal.directory));
+    for (const NewNode& node : layout.nodes) renewal.new_hosts[node.id] = node.host;
+    if (layout.is_replicated()) renewal.files[renewal.directory / kLayoutFile] = layout.to_json();
+  }
   Status prepared = exists(secret, failure) ? renew_secret(renewal, secret) : renew_nodes(renewal);
   if (prepared.is_ok() && renewal.renewed.empty()) {
     prepared = {

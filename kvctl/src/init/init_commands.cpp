@@ -418,7 +418,9 @@ std::vector<CommandSpec> init_commands() {
        "renew the certificates in a directory that init wrote",
        1,
        1,
-       {},
+       {{"hosts", "HOST[,…]",
+         "the nodes' new hosts, from node1 on. Each certificate gains its node's, and keeps the "
+         "old one"}},
        &run_cert_renew,
        "Signs the server and peer certificates of all nodes, or of the Kubernetes Secret, for "
        "another 825 days, and prints how to roll them out. The keys, names and authorities stay."},

@@ -228,6 +228,31 @@ Result<Layout> Layout::plan(Invocation& call, const std::filesystem::path& direc
   return layout;
 }
 
+Result<Layout> Layout::moved(Invocation& call, const std::filesystem::path& directory) {
+  Result<Layout> old = existing_layout(directory);
+  std::error_code failure;
+  if (!old && exists(directory / "node1", failure) && !exists(directory / "node2", failure)) {
+    old = Layout();  // A standalone node has no layout file.
+    KVHOST_TRY(add_new_node(*old, "127.0.0.1", 0));
+  }
+  if (!old) return old;
+  const std::vector<std::string> hosts = call.list_option("hosts");
+  if (hosts.size() != old->nodes.size()) {
+    return call.usage("--hosts: expected one host for each of node1 to " + old->nodes.back().id +
+                      ", but found " + count_text(hosts.size(), "host"));
+  }
+  Layout layout = *old;
+  layout.nodes.clear();
+  for (const NewNode& node : old->nodes) {
+    const Status added = add_new_node(layout, hosts[layout.nodes.size()], shard_number(node.shard));
+    if (!added.is_ok()) return call.usage(added.message());
+    layout.nodes.back().is_joiner = node.is_joiner;
+    if (layout.nodes.back().ports == node.ports) continue;
+    return call.usage("--hosts: the nodes that shared a host must still share one, and no others");
+  }
+  return layout;
+}
+
 std::string Layout::to_json() const {
   boost::json::array shards;
   for (const NewNode& node : nodes) {

@@ -54,6 +54,9 @@ struct Layout {
 
   // From the options, and with --add-shard or --add-node also from the directory's layout file.
   static Result<Layout> plan(Invocation& call, const std::filesystem::path& directory);
+  // The layout of the directory, with the hosts of --hosts. The nodes keep their ports, so it fails
+  // if a later --add-node would derive other ones from the hosts.
+  static Result<Layout> moved(Invocation& call, const std::filesystem::path& directory);
   std::string to_json() const;
 
   std::vector<NewNode> new_nodes() const;

@@ -20,6 +20,8 @@ void look_at_group(const std::vector<Member>& members, std::vector<Finding>& fin
 // Compares the releases and plugins of a group and of the `others`, which belong to other shards.
 void look_at_differences(const std::vector<Member>& group, const std::vector<Member>& others,
                          std::chrono::milliseconds timeout, std::vector<Finding>& findings);
+// Finds outdated entries in `peers`, and members that mislead Sentinel clients.
+void look_at_addresses(const std::vector<Member>& members, std::vector<Finding>& findings);
 // Compares the limits of the write filters within a group. Each shard may have its own.
 void look_at_quotas(const std::vector<Member>& group, std::vector<Finding>& findings);
 

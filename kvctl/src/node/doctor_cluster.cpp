@@ -83,6 +83,7 @@ void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>&
 
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
   look_at_endpoints(members, findings);
+  look_at_addresses(members, findings);
   look_at_newest_data(members, findings);
   look_at_size(members, findings);
   look_at_identities(members, findings);

@@ -126,7 +126,12 @@ Status run_doctor(Invocation& call) {
   const auto first = std::ranges::find_if(members, &Member::reached);
   if (first == members.end()) {
     const Status failure = nobody_answers(members);
-    if (failure.code() != StatusCode::CONNECTION_FAILED) return failure;
+    if (failure.reason() == KVH_REASON_CERTIFICATE_REJECTED) {
+      return failure.with_message(failure.message() +
+                                  ". If a node from `kvctl init` has a new address, add it with "
+                                  "`kvctl cert renew DIR --hosts HOST,…`");
+    }
+    if (failure.code() != StatusCode::CONNECTION_FAILED || is_tls_failure(failure)) return failure;
     return failure.with_message(failure.message() +
                                 ". If the node runs, a plugin may block this port; see the node's "
                                 "log, or /v1/findings on its HTTP port");

@@ -79,6 +79,27 @@ bool is_ip_address(const std::string& host) {
          ::inet_pton(AF_INET6, host.c_str(), &address) == 1;
 }
 
+bool add_host(X509* certificate, const std::string& host) {
+  const bool is_address = is_ip_address(host);
+  if (host.empty() ||
+      (is_address ? X509_check_ip_asc(certificate, host.c_str(), 0)
+                  : X509_check_host(certificate, host.data(), host.size(),
+                                    X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr)) == 1) {
+    return true;
+  }
+  Owned<GENERAL_NAMES> names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  if (!names) names.reset(GENERAL_NAMES_new());
+  GENERAL_NAME* const name = a2i_GENERAL_NAME(nullptr, nullptr, nullptr,
+                                              is_address ? GEN_IPADD : GEN_DNS, host.c_str(), 0);
+  if (!names || name == nullptr || sk_GENERAL_NAME_push(names.get(), name) <= 0) {
+    GENERAL_NAME_free(name);
+    return false;
+  }
+  return X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, X509V3_ADD_REPLACE) ==
+         1;
+}
+
 Owned<BIO> reader_of(const std::string& text) {
   return Owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
@@ -142,7 +163,8 @@ Result<KeyPair> issue_certificate(const KeyPair& authority, const std::string& n
 }
 
 Result<std::optional<std::string>> renew_certificate(const KeyPair& authority,
-                                                     const std::string& certificate, int days) {
+                                                     const std::string& certificate, int days,
+                                                     const std::string& new_host) {
   KVHOST_TRY_ASSIGN(const Issuer issuer, read_issuer(authority));
   const Owned<BIO> reader = reader_of(certificate);
   const Owned<X509> leaf = next_certificate(reader);
@@ -154,7 +176,7 @@ Result<std::optional<std::string>> renew_certificate(const KeyPair& authority,
     return std::optional<std::string>();
   }
   std::string renewed;
-  if (set_serial_and_dates(leaf.get(), days) &&
+  if (set_serial_and_dates(leaf.get(), days) && add_host(leaf.get(), new_host) &&
       X509_sign(leaf.get(), issuer.key.get(), EVP_sha256()) != 0) {
     renewed = to_pem([&](BIO* out) { return PEM_write_bio_X509(out, leaf.get()); });
   }

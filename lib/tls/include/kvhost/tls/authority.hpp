@@ -24,8 +24,10 @@ Result<KeyPair> create_authority(const std::string& name, int days);
 Result<KeyPair> issue_certificate(const KeyPair& authority, const std::string& name,
                                   const std::vector<std::string>& hosts, int days);
 // Returns the certificate with new dates and a new serial number, and with the same key, names and
-// extensions. Returns nothing if another authority has signed it.
+// extensions. It also names `new_host`, unless that is empty. Returns nothing if another authority
+// has signed it.
 Result<std::optional<std::string>> renew_certificate(const KeyPair& authority,
-                                                     const std::string& certificate, int days);
+                                                     const std::string& certificate, int days,
+                                                     const std::string& new_host = {});
 
 }  // namespace kvhost::tls
