@@ -1,6 +1,7 @@
 """Caches keep no response of a node, and pages of other origins cannot embed one."""
 import http.server
 import json
+import socket
 import subprocess
 import tempfile
 import threading
@@ -97,6 +98,16 @@ class Varnish(PageFieldTest):
         self.assertEqual(ask(6081, "PUT", "/v1/raw/k", b"b", {"If-Match": tag}).status, 200)
         self.assertEqual(ask(6081, "PUT", "/v1/raw/k", b"c", {"If-Match": tag}).status, 412)
         self.assertEqual(ask(6081, "GET", "/v1/raw/k", None, {"If-None-Match": tag}).body, b"b")
+
+    def test_the_recipe_does_not_claim_that_a_lost_write_had_no_effect(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 8080)))
+
+        def die_after_the_request():
+            with listener.accept()[0] as connection:
+                connection.recv(4096)
+        threading.Thread(target=die_after_the_request, daemon=True).start()
+        self.varnish(6081, "-f", self.extract("default.vcl"))
+        self.assertEqual(ask(6081, "POST", "/v1/kv/k/incr", b"{}").status, 502)
 
     def test_the_recipe_passes_conditions_and_waits(self):
         node = self.node()
