@@ -270,6 +270,7 @@ void MembershipOwner::add_findings(NodeFindings& findings) const {
   findings.feature_level = members_.level();
   findings.members_with_other_limits = members_.with_other_limits();
   findings.members_with_other_forwarding = members_.with_other_forwarding();
+  findings.members_ready_for_reads = members_.ready_for_reads(context_.id);
   findings.may_bootstrap = may_bootstrap_;
   if (change_ != nullptr) findings.strategy_changes = change_->seal().completed_changes;
   findings.configured_strategy = configured_strategy();

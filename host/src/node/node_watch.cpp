@@ -119,8 +119,9 @@ void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
   if (!std::exchange(has_refused_checkpoint_, !refusal) && !refusal) {
     log_.error(refusal.message());
   }
-  // Readiness compares samples of the replica's progress, and probes alone take too few.
-  static_cast<void>(store_.is_ready());
+  // Readiness also needs this call: it compares samples of the replica's progress, and probes alone
+  // take too few.
+  members_.set_ready_for_reads(store_.is_ready_for_reads());
   if (may_have_seed_marker_ && ordering.state_machine().durable_index() != 0) {
     std::error_code failure;
     std::filesystem::remove(data_dir_ + "/" + kSeedFile, failure);

@@ -8,6 +8,7 @@
 #include "kvhost/advertised_address.hpp"
 #include "kvhost/listen.hpp"
 #include "net/loop.hpp"
+#include "net/sentinel_refusal.hpp"
 
 namespace kvhost::resp {
 
@@ -16,7 +17,6 @@ namespace {
 // Sends one error to a client that cannot be served.
 class Refusal final : public NetConnection {
  public:
-  explicit Refusal(std::string_view error) { ReplyWriter(text_, 2).error(error); }
   explicit Refusal(const Status& why) {
     ReplyWriter reply(text_, 2);
     // Clients know protected mode by this prefix.
@@ -105,7 +105,7 @@ std::shared_ptr<NetConnection> RespTransport::make_connection(NetLoop& loop, con
   }
   // Lettuce asks only the first sentinel that accepts its connection.
   if (server_.is_sentinel_port && !server_.is_sharded() && !server_.sentinel.cluster()->can_name_master()) {
-    return std::make_shared<Refusal>(kCannotNameMaster);
+    return std::make_shared<SentinelRefusal>();
   }
   const auto session = Store(&server_.store).open_session(server_.is_sentinel_port ? "sentinel" : "resp", peer.address, peer.connection);
   if (!session) return std::make_shared<Refusal>(session.error());

@@ -140,12 +140,12 @@ void stats_section(const Server& server, const KeyspaceCounts&, std::string& out
 }
 
 void replication_section(const Server& server, const KeyspaceCounts&, std::string& out) {
-  const std::optional<Address> master = server.replicated_master();
+  const std::optional<MasterLink> master = server.replicated_master();
   add(out, "role", master ? "slave" : "master");
   if (master) {
-    add(out, "master_host", master->host);
-    add(out, "master_port", master->port);
-    add(out, "master_link_status", master->host.empty() ? "down" : "up");
+    add(out, "master_host", master->address.host);
+    add(out, "master_port", master->address.port);
+    add(out, "master_link_status", master->is_up ? "up" : "down");
     add(out, "master_sync_in_progress", "0");
     add(out, "slave_read_only", "1");
   }

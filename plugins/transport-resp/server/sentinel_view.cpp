@@ -1,6 +1,7 @@
 #include "server/sentinel_view.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "kvhost/advertised_address.hpp"
 #include "kvhost/transport_address.hpp"
@@ -32,8 +33,22 @@ const json::value* own_transport(const json::value& status, std::string_view nam
   return found;
 }
 
-std::optional<Address> own_address(const json::value& status, std::string listener) {
-  const std::string_view for_peers = text_at(status, "/replication/view/address");
+// The strategy's view may have only the address of its listener.
+std::string_view address_for_peers(const json::value& status, const json::value& config) {
+  const std::string_view given = text_at(config, "/replication/options/address");
+  if (!given.empty()) return given;
+  for (const json::value& peer : items_at(config, "/replication/options/peers")) {
+    if (text_at(peer, "/id") == text_at(status, "/node/id")) return text_at(peer, "/address");
+  }
+  return text_at(status, "/replication/view/address");
+}
+
+bool is_ready_for_reads(const json::value& status, std::string_view id) {
+  return std::ranges::any_of(items_at(status, "/replication/members_ready_for_reads"),
+                             [id](const json::value& one) { return text_at(one, "") == id; });
+}
+
+std::optional<Address> own_address(std::string listener, std::string_view for_peers) {
   if (is_reachable_address(for_peers)) listener = replace_wildcard(listener, for_peers);
   Result<Address> address = Address::parse(listener);
   if (!address) return std::nullopt;
@@ -68,9 +83,12 @@ void read_role(const json::value& status, SentinelCluster& cluster) {
   }
   const std::string_view membership = text_at(*view, "/membership");
   cluster.is_expelled = membership == "removed" || membership == "refused";
-  cluster.is_isolated = membership != "member";
+  cluster.serves_reads = is_ready_for_reads(status, cluster.own_id);
+  // A strategy that waits for its disk learns of no election, although its links stay open.
+  cluster.is_isolated =
+      membership != "member" || (is_at(status, "/disk/hangs", true) && !cluster.serves_reads);
   // A removed member is alone too.
-  if (membership == "member" && !is_at(*view, "/lacks_quorum", true)) {
+  if (!cluster.is_isolated && !is_at(*view, "/lacks_quorum", true)) {
     cluster.leader = is_at(*view, "/is_alone", true) ? cluster.own_id : text_at(*view, "/leader");
   }
   if (const auto* const term = value_at(*view, "/term"); term != nullptr && term->is_int64()) {
@@ -88,6 +106,7 @@ void read_peers(const json::value& status, PortKind kind, bool uses_tls, Sentine
                           .address = {},
                           .is_up = !is_at(peer, "/connected", false),
                           .is_voter = text_at(peer, "/vote") == "counts"};
+    member.serves_reads = is_ready_for_reads(status, member.id);
     member.forwards = cluster.forwards == (unlike.find(", " + member.id + ", ") == unlike.npos);
     cluster.voters += member.is_voter ? 1 : 0;
     reached += member.is_voter && member.is_up ? 1 : 0;
@@ -96,7 +115,10 @@ void read_peers(const json::value& status, PortKind kind, bool uses_tls, Sentine
       if (address) list.emplace_back(member).address = *address;
       return address.has_value();
     };
-    add(cluster.sentinels, kind == PortKind::kData ? "resp" : "sentinel");
+    // A member with a Sentinel port has usually turned Sentinel off on its data port.
+    if (!add(cluster.sentinels, "sentinel") && kind == PortKind::kData) {
+      add(cluster.sentinels, "resp");
+    }
     const bool has_data_port = add(cluster.members, "resp");
     if (!has_data_port && member.id == cluster.leader && member.is_up && cluster.forwards) {
       cluster.leader = cluster.own_id;  // This node stands in for the leader.
@@ -118,6 +140,9 @@ std::vector<SentinelMember> SentinelCluster::replicas() const {
     if (member.is_self && !is_replica) return true;
     return member.forwards || (last_leader && member.id == last_leader->id);
   });
+  for (SentinelMember& member : found) {
+    member.is_up = member.is_self ? follows_master() : member.is_up && member.serves_reads;
+  }
   return found;
 }
 
@@ -154,8 +179,13 @@ SentinelView::Cluster SentinelView::refresh() const {
     fresh->is_last_leader_recent =
         !fresh->last_leader->is_self && now_ns < leader_seen_ns_ + kElectionNs;
   }
-  if (latest_ != nullptr) {
-    fresh->demoted_ns = latest_->leads && !fresh->leads ? now_ns : latest_->demoted_ns;
+  if (latest_ != nullptr) fresh->named_until_ns = latest_->named_until_ns;
+  if (fresh->leads) {
+    may_be_last_leader_ = true;
+    fresh->named_until_ns = UINT64_MAX;
+  } else if (!fresh->leader.empty() && std::exchange(may_be_last_leader_, false)) {
+    // Other members may learn of the new leader a little later.
+    fresh->named_until_ns = now_ns + kElectionNs;
   }
   read_ns_ = now_ns;
   return latest_ = std::move(fresh);
@@ -185,7 +215,7 @@ SentinelCluster SentinelView::read() const {
 
   const bool is_voter = text_at(status, "/replication/role") != "learner";
   cluster.voters = is_voter ? 1 : 0;
-  if (const auto address = own_address(status, std::move(listener))) {
+  if (const auto address = own_address(std::move(listener), address_for_peers(status, config))) {
     cluster.members.push_back({.id = cluster.own_id,
                                .address = *address,
                                .is_self = true,

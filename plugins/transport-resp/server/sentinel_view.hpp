@@ -28,7 +28,14 @@ struct SentinelMember {
   bool is_self = false;
   bool is_up = true;
   bool is_voter = true;
+  bool serves_reads = true;
   bool forwards = true;  // As a follower, it takes writes, and its ROLE says "master".
+};
+
+// A replica's master. The host is empty if it is not known.
+struct MasterLink {
+  Address address;
+  bool is_up = false;
 };
 
 struct SentinelCluster {
@@ -38,7 +45,7 @@ struct SentinelCluster {
   uint64_t voters = 1;
   std::string leader;                   // empty unless it can take writes, as far as is known here
   std::vector<SentinelMember> members;  // those with a data port, at that port
-  std::vector<SentinelMember> sentinels;  // the other members, at their ports of this kind
+  std::vector<SentinelMember> sentinels;  // the other members, at their Sentinel ports
 
   // The leader even if it is down, or else the one before it.
   std::optional<SentinelMember> last_leader{};
@@ -50,13 +57,17 @@ struct SentinelCluster {
   bool forwards = true;
   bool is_replica = false;
   bool is_expelled = false;
-  bool is_isolated = false;  // It is not a member, or it reaches no majority of the voters.
+  // It is not a member, it reaches no majority of the voters, or its disk hangs.
+  bool is_isolated = false;
+  bool serves_reads = true;
   bool has_sentinel_port = false;
-  uint64_t demoted_ns = 0;  // when the node was seen to have lost the leadership
+  // A client that has connected before this time may have taken this node for the master.
+  uint64_t named_until_ns = 0;
 
   const SentinelMember* master() const;
-  // The followers whose ROLE says "slave".
+  // The followers whose ROLE says "slave". One that cannot serve reads is down.
   std::vector<SentinelMember> replicas() const;
+  bool follows_master() const { return serves_reads && master() != nullptr; }
   // False if other members may have a leader that this one cannot learn of.
   bool can_name_master() const { return master() != nullptr || (last_leader && !is_isolated); }
 };
@@ -90,6 +101,7 @@ class SentinelView {
   mutable Cluster latest_;
   mutable uint64_t read_ns_ = 0;  // when the reading of latest_ began
   mutable uint64_t leader_seen_ns_ = 0;
+  mutable bool may_be_last_leader_ = true;  // It has seen no other leader since its start or term.
 };
 
 }  // namespace kvhost::resp

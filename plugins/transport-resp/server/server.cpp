@@ -52,12 +52,15 @@ Server::Server(const Context& context, const kvh_store& table, const RespOptions
   apply(options);
 }
 
-std::optional<Address> Server::replicated_master() const {
+std::optional<MasterLink> Server::replicated_master() const {
   const SentinelView::Cluster known = sentinel.cluster_if_replica();
   if (known == nullptr) return std::nullopt;
-  if (const SentinelMember* const master = known->master()) return master->address;
+  if (const SentinelMember* const master = known->master()) {
+    return MasterLink{master->address, known->follows_master()};
+  }
   // A leader before 0.5.0 does not report its ports.
-  return Address{known->last_leader ? "" : known->leader_hint_host, port};
+  const std::string host = known->last_leader ? "" : known->leader_hint_host;
+  return MasterLink{{host, port}, !host.empty()};
 }
 
 Status Server::for_client(const Status& failure) const {

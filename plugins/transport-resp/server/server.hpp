@@ -98,7 +98,7 @@ class Server {
     return is_sentinel_port ? "sentinel" : is_sharded() ? "cluster" : "standalone";
   }
   // Empty unless this node is a replica. The host is empty while no leader is known.
-  std::optional<Address> replicated_master() const;
+  std::optional<MasterLink> replicated_master() const;
   // The error to send for a failure of the store. Cluster clients retry CLUSTERDOWN, but not the
   // other errors that mean that nothing was executed.
   Status for_client(const Status& failure) const;

@@ -50,7 +50,11 @@ bool Sentinel::is_shared_with_data_port(const Command& command) {
 
 void Sentinel::answer(Arguments words) {
   const std::string name = lower(words[0].substr(0, 16));
-  const bool subscribes = (name == "subscribe" || name == "psubscribe") && words.size() > 1;
+  const bool subscribes = name == "subscribe" || name == "psubscribe";
+  if (subscribes && words.size() == 1) {
+    return session_.refuse_command("ERR wrong number of arguments for '" + name + "' command",
+                                   nullptr);
+  }
   if (!subscribes && name != "info" && name != "role" && !is_command(words)) {
     return session_.refuse_command("ERR unknown command '" +
                                        std::string(until_nul(words[0]).substr(0, 128)) +
@@ -133,7 +137,7 @@ bool Sentinel::look() {
   const bool has_sentinel_clients = is_enabled || cluster.has_sentinel_port;
   // A client that has connected to a replica keeps its connection.
   if (std::exchange(was_referred_, false) && has_sentinel_clients && cluster.is_replica &&
-      session_.client().opened_ns < cluster.demoted_ns) {
+      session_.client().opened_ns < cluster.named_until_ns) {
     return false;
   }
   if (!was_refused_ || !has_sentinel_clients || cluster.master() != nullptr) {

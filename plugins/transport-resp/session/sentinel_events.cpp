@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kSwitchChannel = "+switch-master";
 constexpr std::string_view kReplicaChannel = "+slave";
+constexpr std::string_view kSentinelChannel = "+sentinel";
 constexpr std::string_view kDownChannel = "+sdown";
 constexpr std::string_view kUpChannel = "-sdown";
 constexpr std::size_t kMostSubscriptions = 64;
@@ -31,7 +32,8 @@ bool SentinelEvents::is_event_channel(std::string_view name) {
 
 bool SentinelEvents::is_event_pattern(std::string_view pattern) {
   return pattern.size() <= kMostChannelBytes &&
-         std::ranges::any_of(std::array{kSwitchChannel, kReplicaChannel, kDownChannel, kUpChannel},
+         std::ranges::any_of(std::array{kSwitchChannel, kReplicaChannel, kSentinelChannel,
+                                        kDownChannel, kUpChannel},
                              [&](std::string_view name) { return glob_matches(pattern, name); });
 }
 
@@ -44,7 +46,11 @@ void SentinelEvents::subscribe(const std::string& command, Arguments names, Repl
     return reply.error("ERR a connection can subscribe to at most 64 names of 128 bytes");
   }
   if (adds && !is_subscribed()) {
-    known_master_ = master_words(SentinelReplies(session_));
+    const SentinelReplies state(session_);
+    known_master_ = master_words(state);
+    for (const SentinelMember& member : state.cluster().sentinels) {
+      known_sentinels_.insert(state.address_words(member));
+    }
   }
   const auto confirm = [&](const std::string* name) {
     reply.push(3);
@@ -75,6 +81,10 @@ void SentinelEvents::publish_changes(const SentinelReplies& state) {
   // that has lost its connection gets the time between two looks to reconnect.
   if (seen_master_ != seen_before) return;
   publish_switch(state);
+  for (const SentinelMember& member : state.cluster().sentinels) {
+    if (!known_sentinels_.insert(state.address_words(member)).second) continue;
+    publish(kSentinelChannel, state.member_words(member, "sentinel"));
+  }
   publish_health(state, state.cluster().replicas(), "slave");
   publish_health(state, state.cluster().sentinels, "sentinel");
 }

@@ -42,6 +42,7 @@ class SentinelEvents {
   std::string known_master_;     // "HOST PORT", as it was last published or at the subscription
   std::string seen_master_;      // the same at the last publish_changes()
   bool is_master_down_ = false;  // as it was last published
+  Names known_sentinels_;        // "HOST PORT" of each that the client may know
   Names down_;                   // the roles and ids of the others for which +sdown was published
 };
 

@@ -40,12 +40,13 @@ void SentinelReplies::answer(Arguments words, bool has_probe_failed, ReplyWriter
   }
   if (is("ckquorum")) {
     if (!cluster_->is_isolated) return reply.simple("OK this member reaches a majority of voters");
-    return reply.error("NOQUORUM this member does not reach a majority of the voters");
+    return reply.error("NOQUORUM this member reaches no majority of the voters, or its disk hangs");
   }
   if (is("master", "primary")) {
     // To ask the next member, node-redis needs an error. A sentinel port gives one only if waiting
-    // for this member is useless.
-    if (has_master || (is_sentinel_port_ && cluster_->can_name_master())) {
+    // for this member may be useless, as when it knows a leader but cannot follow it.
+    const bool awaits_election = cluster_->master() == nullptr && cluster_->can_name_master();
+    if (has_master || (is_sentinel_port_ && awaits_election)) {
       return write_master(has_master, reply);
     }
     return reply.error("MASTERDOWN this member knows no leader with a quorum; ask another one");

@@ -19,12 +19,12 @@ void session_time(Session&, Arguments, ReplyWriter& reply) {
 }
 
 void session_role(Session& session, Arguments, ReplyWriter& reply) {
-  if (const std::optional<Address> master = session.server().replicated_master()) {
+  if (const std::optional<MasterLink> master = session.server().replicated_master()) {
     reply.array(5);
     reply.bulk("slave");
-    reply.bulk(master->host);
-    reply.integer(master->port);
-    reply.bulk(master->host.empty() ? "connect" : "connected");
+    reply.bulk(master->address.host);
+    reply.integer(master->address.port);
+    reply.bulk(master->is_up ? "connected" : "connect");
     return reply.integer(0);
   }
   reply.array(3);

@@ -74,6 +74,16 @@ class Renumbered:
             self.wait_for_hosts(lambda: kvctl("--endpoint", f"{node.host}:19090", "cluster",
                                               "status").stdout, nodes, "kvctl")
 
+    def test_a_leader_names_itself_as_its_peers_do(self):
+        nodes = self.members(3)
+        for node in nodes:
+            node.config["replication.options.address"] = node.peer_address
+        leader = self.leader(self.start(nodes))
+        run(*leader.wrapper, "ip", "address", "add", "10.78.0.77/24", "dev", "eth0")
+        redis = self.keep(Redis("10.78.0.77"))
+        self.wait_for_hosts(lambda: redis("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "field"),
+                            [leader], "Sentinel")
+
     def test_the_status_has_no_old_address(self):
         nodes, _, _ = self.renumbered_cluster()
         for node in nodes:

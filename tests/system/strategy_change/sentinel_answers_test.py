@@ -13,9 +13,9 @@ def hosts(sentinel, question):
     return sorted(as_map(one)["ip"] for one in sentinel("SENTINEL", question, "field"))
 
 
-def is_closed(client):
+def is_closed(client, *command):
     try:
-        return client("PING") != "PONG"
+        return client(*command or ["PING"]).startswith("IDONTKNOW")
     except ConnectionError:
         return True
 
@@ -39,7 +39,8 @@ class LeaderFollower(SecureFieldTest):
             master = as_map(client("SENTINEL", "MASTER", "field"))
             self.assertEqual((master["flags"], master["num-slaves"]), ("master", "1"))
         self.assertEqual([client("ROLE")[0] for client in clients], ["master", "master", "slave"])
-        self.assertEqual(clients[2]("ROLE")[1:4], ["db1.example", 7000, "connected"])
+        wait_until(lambda: clients[2]("ROLE")[1:4] == ["db1.example", 7000, "connected"],
+                   "the replica is ready")
         self.assertIn("master_host:db1.example\r\nmaster_port:7000",
                       clients[2]("INFO", "replication"))
         for number in range(50):
@@ -58,6 +59,11 @@ class LeaderFollower(SecureFieldTest):
         self.assertEqual(writer.pipeline(("ROLE",), ("SET", "k", "v"))[1], "OK")
         self.make_leader(new, nodes)
         wait_until(lambda: writer(*ASK) == [new.host, str(RESP)], "it knows the new leader")
+        # A client that arrives now may have asked a member that had not yet noticed the change.
+        late = self.keep(Redis(old.host))
+        self.assertRegex(late("SET", "k", "w"), "^READONLY")
+        self.assertEqual(late.rest(), b"")
+        time.sleep(3)
         reader = self.keep(Redis(old.host))
         for client in reader, writer:
             self.assertRegex(client("SET", "k", "w"), f"^READONLY .*the leader is {new.id}")
@@ -65,6 +71,14 @@ class LeaderFollower(SecureFieldTest):
         # The node looks at its connections once a second.
         time.sleep(1.5)
         self.assertEqual(reader("GET", "k"), "v")
+
+    def test_a_restarted_leader_sends_away_the_clients_that_took_it_for_the_master(self):
+        old, *others = self.lead(self.members(3, NO_FORWARDING))
+        old.kill()
+        self.elect(others)
+        old.start()
+        writer = wait_until(lambda: self.keep(Redis(old.host)), "it accepts a client")
+        wait_until(lambda: is_closed(writer, "SET", "k", "v"), "it closes the connection")
 
     def test_a_subscription_outlasts_a_long_time_without_a_leader(self):
         first, second, third = self.lead(self.members(3))
@@ -99,9 +113,32 @@ class LeaderFollower(SecureFieldTest):
         first.kvctl("cluster", "remove", third.id)
         self.assertEqual(listener.rest(), b"")
         self.assertRegex(sentinel(*ASK), "^IDONTKNOW")
-        self.assertRegex(self.keep(Redis(third.host, port=SENTINEL)).rest(), b"^-IDONTKNOW")
+        newcomer = self.keep(Redis(third.host, port=SENTINEL))
+        self.assertRegex(newcomer("PING"), "^IDONTKNOW")
+        self.assertEqual(newcomer.rest(), b"")
+        # Jedis 2.9.0 subscribes again after a disconnect, but never after an error.
+        with self.assertRaises(ConnectionError):
+            self.keep(Redis(third.host, port=SENTINEL))("SUBSCRIBE", "+switch-master")
         wait_until(lambda: hosts(self.connect(first), "SENTINELS") == [second.host],
                    "the others forget it")
+
+    def test_a_data_port_lists_the_sentinel_ports_of_the_members_that_have_one(self):
+        first, second, third = self.members(3)
+        self.lead([with_sentinel_port(first), second, third])
+        client = self.keep(Redis(third.host))
+        wait_until(lambda: sorted((as_map(one)["ip"], int(as_map(one)["port"]))
+                                  for one in client("SENTINEL", "SENTINELS", "field"))
+                   == [(first.host, SENTINEL), (second.host, RESP)], "it lists both")
+
+    def test_a_new_sentinel_is_announced(self):
+        first, second, _ = nodes = self.members(3)
+        with_sentinel_port(first)
+        listener = self.connect(self.lead(nodes)[0])
+        listener("SUBSCRIBE", "+sentinel")
+        second.stop()
+        with_sentinel_port(second).start()
+        self.assertRegex(listener.reply()[2],
+                         f"^sentinel {second.host}:{SENTINEL} {second.host} {SENTINEL} @ field ")
 
     def connect(self, node):
         def attempt():
@@ -156,6 +193,7 @@ class Standalone(SecureFieldTest):  # also under TSan
         self.assertEqual(sentinel("CLIENT", "SETNAME", "app"), "OK")
         for command in ("SET", "k", "v"), ("GET", "k"), ("MULTI",), ("FLUSHALL",), ("SHUTDOWN",):
             self.assertRegex(sentinel(*command), "^ERR unknown command .* Sentinel port")
+        self.assertRegex(sentinel("SUBSCRIBE"), "^ERR wrong number of arguments")
         self.assertEqual(sentinel("SUBSCRIBE", "any"), ["subscribe", "any", 1])
         data = self.keep(Redis(node.host, token("root")))
         self.assertRegex(data("SENTINEL", "MASTERS"), "^ERR unknown command")

@@ -170,7 +170,8 @@ struct ReplicationSummary {
   std::optional<std::string> members_with_other_limits;
   std::optional<std::string> members_with_other_access;
   std::optional<std::string> members_with_other_forwarding;  // absent if there are none
-  std::optional<boost::json::value> member_endpoints;        // addresses by node id and transport
+  std::optional<std::vector<std::string>> members_ready_for_reads;
+  std::optional<boost::json::value> member_endpoints;  // addresses by node id and transport
   FromPlugin<StrategyStatus> status;
   // Older nodes lack these two, so read them with has_trait() and view_of().
   std::optional<std::vector<std::string>> traits;
@@ -180,7 +181,8 @@ BOOST_DESCRIBE_STRUCT(ReplicationSummary, (),
                       (strategy, strategy_changes, configured_strategy, role, leader, own_log,
                        applied_index, durable_index, may_bootstrap, feature_level,
                        members_with_other_limits, members_with_other_access,
-                       members_with_other_forwarding, member_endpoints, status, traits, view))
+                       members_with_other_forwarding, members_ready_for_reads, member_endpoints,
+                       status, traits, view))
 
 // `trait` is one or more of KVH_TRAIT_….
 bool has_trait(const ReplicationSummary& replication, uint64_t trait);

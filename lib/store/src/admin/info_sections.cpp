@@ -111,6 +111,8 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
     if (!found.members_with_other_forwarding.empty()) {
       out.members_with_other_forwarding = foreign_text(found.members_with_other_forwarding);
     }
+    std::vector<std::string>& ready = out.members_ready_for_reads.emplace();
+    for (const std::string& id : found.members_ready_for_reads) ready.push_back(foreign_text(id));
     json::object& endpoints = out.member_endpoints.emplace().emplace_object();
     for (const auto& [id, text] : core.node->membership.member_endpoints()) {
       if (is_utf8(id)) endpoints[id] = embedded(text);

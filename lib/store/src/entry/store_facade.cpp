@@ -18,6 +18,7 @@ StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorSe
 }
 
 bool StoreFacade::is_ready() const { return readiness_of(core_->admin).reasons.empty(); }
+bool StoreFacade::is_ready_for_reads() const { return readiness_of(core_->admin).serves_reads; }
 
 void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
 

@@ -95,6 +95,7 @@ class StoreFacade {
 
   StoreCounters& counters();
   bool is_ready() const;
+  bool is_ready_for_reads() const;
 
  private:
   std::unique_ptr<StoreParts> core_;

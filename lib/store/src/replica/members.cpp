@@ -94,7 +94,8 @@ std::string Members::report() const {
                              {"max_batch", limits_.batch},
                              {"access", access_digest_.load()},
                              {"full", is_full_ ? 1 : 0},
-                             {"forwards", forwards_ ? 1 : 0}};
+                             {"forwards", forwards_ ? 1 : 0},
+                             {"reads", boot_ms() < ready_until_ms_ ? 1 : 0}};
   if (levels_.wanted > kLastAutomaticLevel) fields["wanted_level"] = levels_.wanted;
   if (const ReplicaMonitor* const own = monitor()) fields["disk"] = own->report();
   // Only kvctl needs the endpoints, so they give way.
@@ -126,6 +127,9 @@ Status Members::take_report(std::string_view id, std::string_view report, bool h
     if (is_valid && fields.get_object().contains("full")) peer.is_full = number("full") != 0;
     if (is_valid && fields.get_object().contains("forwards")) {
       peer.forwards = number("forwards") != 0;
+    }
+    if (is_valid && fields.get_object().contains("reads")) {
+      peer.is_ready_for_reads = number("reads") != 0;
     }
     if (is_valid && fields.get_object().contains("wanted_level")) {
       peer.wanted_level = number("wanted_level");
@@ -289,6 +293,22 @@ Members::ByFreeSpace Members::by_free_space() const {
     (peer != nullptr && peer->is_full ? members.full : members.roomy).push_back(id);
   }
   return members;
+}
+
+void Members::set_ready_for_reads(bool is_ready) {
+  ready_until_ms_ = is_ready ? boot_ms() + kReportLifetimeMs : 0;
+}
+
+std::vector<std::string> Members::ready_for_reads(const std::string& own_id) const {
+  const std::lock_guard lock(mutex_);
+  const int64_t now = boot_ms();
+  std::vector<std::string> ids;
+  if (now < ready_until_ms_) ids.push_back(own_id);
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    const Peer* const peer = recent(id, now);
+    if (peer != nullptr && peer->is_ready_for_reads) ids.push_back(id);
+  }
+  return ids;
 }
 
 std::string Members::with_other_limits() const {

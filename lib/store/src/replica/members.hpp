@@ -74,11 +74,15 @@ class Members {
   void set_access_digest(uint64_t digest) { access_digest_ = digest; }
   // The members whose users or roles differ from this node's, separated by commas.
   std::string with_other_access() const;
-  // Whether this node's disk is too full for new data.
   // The strategy's option `forward`.
   void set_forwards(bool forwards) { forwards_ = forwards; }
   // The members that report the other value of that option, separated by commas.
   std::string with_other_forwarding() const;
+  // Call it regularly. If the calls stop, this node counts as not ready.
+  void set_ready_for_reads(bool is_ready);
+  // The members that have recently reported that they are. It includes `own_id` if this node is.
+  std::vector<std::string> ready_for_reads(const std::string& own_id) const;
+  // Whether this node's disk is too full for new data.
   void set_full(bool is_full) { is_full_ = is_full; }
   struct ByFreeSpace {
     std::vector<std::string> full;  // as they have recently reported
@@ -102,6 +106,7 @@ class Members {
     uint64_t access_digest = 0;
     bool is_full = false;
     std::optional<bool> forwards;  // not reported before 0.6.0
+    bool is_ready_for_reads = false;
     std::string endpoints;
   };
   // Null unless the member has reported recently. Requires the mutex.
@@ -120,6 +125,7 @@ class Members {
   std::atomic<bool> is_assumed_alone_{false};
   std::atomic<bool> is_full_{false};
   std::atomic<bool> forwards_{true};
+  std::atomic<int64_t> ready_until_ms_{0};  // boot time
   std::atomic<bool> have_other_limits_{false};
 
   mutable std::mutex mutex_;

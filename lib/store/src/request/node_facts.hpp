@@ -42,6 +42,7 @@ struct NodeFindings {
   uint64_t dropped_audit_events = 0;
   std::string members_with_other_access{};
   std::string members_with_other_forwarding{};
+  std::vector<std::string> members_ready_for_reads{};
   std::vector<CertificateExpiry> certificates{};
   bool has_last_reload_failed = false;
   uint64_t disk_free_bytes = 0;
