@@ -101,7 +101,8 @@ class SentinelView {
   mutable Cluster latest_;
   mutable uint64_t read_ns_ = 0;  // when the reading of latest_ began
   mutable uint64_t leader_seen_ns_ = 0;
-  mutable bool may_be_last_leader_ = true;  // It has seen no other leader since its start or term.
+  // True after a start or while this node leads, until it sees another leader.
+  mutable bool may_be_last_leader_ = true;
 };
 
 }  // namespace kvhost::resp

@@ -116,6 +116,7 @@ class LeaderFollower(SecureFieldTest):
         newcomer = self.keep(Redis(third.host, port=SENTINEL))
         self.assertRegex(newcomer("PING"), "^IDONTKNOW")
         self.assertEqual(newcomer.rest(), b"")
+        self.assertEqual(self.keep(Redis(third.host, port=SENTINEL)).rest(), b"")
         # Jedis 2.9.0 subscribes again after a disconnect, but never after an error.
         with self.assertRaises(ConnectionError):
             self.keep(Redis(third.host, port=SENTINEL))("SUBSCRIBE", "+switch-master")

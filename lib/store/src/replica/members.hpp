@@ -80,7 +80,8 @@ class Members {
   std::string with_other_forwarding() const;
   // Call it regularly. If the calls stop, this node counts as not ready.
   void set_ready_for_reads(bool is_ready);
-  // The members that have recently reported that they are. It includes `own_id` if this node is.
+  // The members whose recent report says that they are ready for reads, and `own_id` if this node
+  // is ready.
   std::vector<std::string> ready_for_reads(const std::string& own_id) const;
   // Whether this node's disk is too full for new data.
   void set_full(bool is_full) { is_full_ = is_full; }
