@@ -54,7 +54,7 @@ void ModelRunner::open() {
   auto opened = Engine::open("db", options_, environment);
   if (!opened) throw Difference{"open failed: " + opened.status().to_string()};
   engine_ = std::move(*opened);
-  had_fault_ = false;
+  had_fault_ = had_short_call_ = false;
 }
 
 void ModelRunner::verify_files() {
@@ -202,8 +202,9 @@ void ModelRunner::play_fault(uint64_t seed) {
   Random random(seed);
   constexpr const char* kFaults[] = {"EIO", "ENOSPC", "EMFILE", "short"};
   had_fault_ = true;
-  faults_.fail("* * nth=" + std::to_string(1 + random.below(40)) + " once " +
-               kFaults[random.below(4)]);
+  const std::string fault = kFaults[random.below(4)];
+  had_short_call_ = had_short_call_ || fault == "short";
+  faults_.fail("* * nth=" + std::to_string(1 + random.below(40)) + " once " + fault);
   for (int i = 0; i < 10; ++i) {
     WriteBatch batch;
     for (uint64_t ops = 1 + random.below(3); ops > 0; --ops) draw_op(random, batch);
@@ -225,10 +226,18 @@ void ModelRunner::play_fault(uint64_t seed) {
   check_everything();
 }
 
+// A short read looks like a truncated table, which compactions avoid until a scrub is clean.
+void ModelRunner::readmit_tables() {
+  if (!had_short_call_ || engine_->statistics().compaction_excluded_tables == 0) return;
+  const auto report = engine_->scrub({});
+  if (!report) throw Difference{"scrub failed: " + report.status().to_string()};
+  if (!report->damage.empty()) throw Difference{"damage: " + report->damage[0].problem};
+}
+
 void ModelRunner::resume() {
   for (int i = 0; i < 10'000; ++i) {
     static_cast<void>(engine_->wait_until_idle());
-    if (engine_->resume().is_ok() && engine_->flush().is_ok()) return;
+    if (engine_->resume().is_ok() && engine_->flush().is_ok()) return readmit_tables();
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   throw Difference{"no way on: " + engine_->background_error().to_string()};

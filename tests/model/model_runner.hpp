@@ -65,6 +65,7 @@ class ModelRunner {
   // One call of the file system fails while batches are written.
   void play_fault(uint64_t seed);
   void resume();
+  void readmit_tables();
   void check_outcome(const WriteResult& seen, const ModelState::Outcome& expected);
   void check_get(uint64_t seed);
   void check_multi_get(uint64_t seed);
@@ -104,6 +105,7 @@ class ModelRunner {
   bool is_dying_ = false;
   // In this life of the engine.
   bool had_fault_ = false;
+  bool had_short_call_ = false;
   uint64_t highest_sequence_ = 0;
   std::deque<HeldSnapshot> snapshots_;
   ModelPast past_;

@@ -109,3 +109,20 @@ TEST_CASE("random histories agree with the model") {
     if (is_enough) break;
   }
 }
+
+// In a random history, a fault meets a compaction's read only if the threads happen to allow it.
+TEST_CASE("compaction recovers from a fault at any of its calls") {
+  ModelSetup setup = option_sets().front().setup();
+  setup.options.wal_sync = WalSync::kOff;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    const auto wrong = run_steps(setup, {{StepKind::kBatch, 1},
+                                         {StepKind::kFlush, 0},
+                                         {StepKind::kBatch, 2},
+                                         {StepKind::kFlush, 0},
+                                         {StepKind::kFault, seed},
+                                         {StepKind::kCompact, 0}});
+    INFO("seed " << seed);
+    INFO(wrong.value_or(""));
+    CHECK_FALSE(wrong);
+  }
+}
