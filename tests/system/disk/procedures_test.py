@@ -78,9 +78,11 @@ class LostQuorum:
         self.assertIn("4 voters", found["members"])
 
     def test_doctor_warns_that_a_former_size_cap_has_ended_the_comparisons(self):
-        nodes = self.members(3)
+        # A member forgets what it has heard before it joins, so the cluster must form first.
+        nodes = self.filled_cluster()
+        nodes[2].stop()
         nodes[2].config["compaction.allow_lossy_drop"] = True
-        self.start(nodes)
+        nodes[2].start().wait_ready()
         wait_until(lambda: disk(nodes[0])["skips_comparisons"], "the others have learned of it")
         nodes[2].stop()
         del nodes[2].config["compaction.allow_lossy_drop"]
