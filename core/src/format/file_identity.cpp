@@ -6,7 +6,9 @@ namespace kvhost::engine {
 
 FileIdentity FileIdentity::random() {
   std::random_device device;
-  const auto word = [&device] { return (uint64_t{device()} << 32) | device(); };
+  // A table stores the words as varints. With the top bit set, their length is fixed, so the same
+  // records always make a file of the same size, and a policy makes the same decisions.
+  const auto word = [&device] { return uint64_t{1} << 63 | uint64_t{device()} << 32 | device(); };
   return {word(), word()};
 }
 

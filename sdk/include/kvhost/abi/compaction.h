@@ -20,7 +20,7 @@ extern "C" {
 
 typedef struct kvh_file {
   uint64_t id;
-  uint64_t identity[2]; /* 128 random bits: the same file in checkpoints, backups and replicas */
+  uint64_t identity[2]; /* a random number: the same file in checkpoints, backups and replicas */
   uint64_t bytes;
   kvh_bytes smallest_key; /* engine keys: opaque, compared as unsigned bytes; both inclusive */
   kvh_bytes largest_key;
