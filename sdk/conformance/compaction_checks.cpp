@@ -8,6 +8,7 @@
 #include "kvhost/testing/under_test.hpp"
 #include "random_tree.hpp"
 #include "subject.hpp"
+#include "tree_text.hpp"
 
 namespace kvhost::conformance {
 namespace {
@@ -45,16 +46,20 @@ std::vector<TreeEvent> random_events(RandomTree& random) {
 // Every job of the plan may run on `tree`, and no two of them on the same file.
 void expect_legal(const Plan& plan, const TestTree& tree, const std::string& where,
                   Report& report) {
+  // One tree is enough to understand a fault, and several would bury the messages.
+  const auto fail = [&](const std::string& what, const Job& job) {
+    report.fail(where + what + (report.failures().empty() ? tree_text(tree, job.inputs) : ""));
+  };
   std::set<uint64_t> taken;
   for (const Job& job : plan.jobs) {
     const Status admitted = tree.check(job);
     const bool is_lossy = job.type == JobType::kDropOldestLossy;
     if (!admitted.is_ok() && !is_lossy) {
-      report.fail(where + "the engine rejects a job: " + admitted.message());
+      fail("the engine rejects a job: " + admitted.message(), job);
     }
     for (const uint64_t input : job.inputs) {
       if (taken.insert(input).second) continue;
-      report.fail(where + "two jobs in one plan both use file " + std::to_string(input));
+      fail("two jobs in one plan both use file " + std::to_string(input), job);
     }
     report.expect(!job.reason.empty(),
                   where + "a job has an empty reason; `kvctl lsm` shows the reason to operators");
@@ -82,14 +87,17 @@ Status come_to_rest(CompactionUnderTest& policy, TestTree& tree,
     std::erase_if(plan.jobs, [](const Job& job) { return job.type == JobType::kDropOldestLossy; });
     if (plan.jobs.empty()) return {};
     // The engine puts off what an earlier job of the plan has made impossible.
-    KVHOST_TRY(tree.apply(plan.jobs.front()).with_context("the engine rejects a job"));
+    if (const Status applied = tree.apply(plan.jobs.front()); !applied) {
+      return applied.with_message("the engine rejects a job: " + applied.message() +
+                                  tree_text(tree, plan.jobs.front().inputs));
+    }
     for (std::size_t i = 1; i < plan.jobs.size(); ++i) (void)tree.apply(plan.jobs[i]);
     if (const std::string fault = tree.fault(); !fault.empty()) {
-      return {StatusCode::INTERNAL, fault};
+      return {StatusCode::INTERNAL, fault + tree_text(tree)};
     }
   }
   return {StatusCode::INTERNAL, "the policy still plans jobs after " + std::to_string(kMostRounds) +
-                                    " rounds without a write"};
+                                    " rounds without a write" + tree_text(tree)};
 }
 
 // The tree as a newer host would hand it over: every struct longer, the news full of ones.
@@ -157,7 +165,8 @@ void check_same_plan(const Subject& subject, Report& report) {
       if (!first || !second) return report.fail(round_text(round, subject) + "plan failed");
       report.expect(text_of(*first) == text_of(*second),
                     round_text(round, subject) + "the first plan was " + text_of(*first) +
-                        "but the second plan was " + text_of(*second) + "for the same tree");
+                        "but the second plan was " + text_of(*second) + "for the same tree" +
+                        tree_text(tree));
       if (!report.failures().empty()) return;
     }
   });

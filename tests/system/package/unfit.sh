@@ -25,6 +25,7 @@ expect LEAKS_FILES create 'is still open'
 expect SILENT services 'without an error message'
 expect TAKES_BUSY legal-jobs 'running job'
 expect PASSES_OLDER legal-jobs 'would change order with'
+grep -q 'file [0-9]*: keys .*, input of the job' "$work/out" || fail "the tree is not shown"
 expect MOODY same-plan 'for the same tree'
 expect NEVER_RESTS converges 'without a write'
 expect NEVER_MERGES bounded-runs 'plans no merge'
