@@ -7,6 +7,12 @@
 #
 # Adds the test "NAME: validate": what every plugin of its kind has to stand, by `kvctl plugin
 # validate` with the arguments given.
+#
+# kvhost_compare_policy(NAME [argument…])
+#
+# Adds the target `compare`, which builds the compaction policy NAME and runs `kvctl compaction
+# compare` on it with the arguments given, such as other policies. In a project with several
+# policies, each also has the target `compare-NAME`, and `compare` runs them all.
 
 function(kvhost_add_plugin name)
   cmake_parse_arguments(PLUGIN "" "" "SOURCES;LIBRARIES" ${ARGN})
@@ -46,4 +52,27 @@ function(kvhost_validate_plugin name)
   endif()
   add_test(NAME "${name}: validate" COMMAND ${program} plugin validate $<TARGET_FILE:${name}> ${ARGN})
   set_tests_properties("${name}: validate" PROPERTIES TIMEOUT 900)
+endfunction()
+
+function(kvhost_compare_policy name)
+  if(TARGET kvctl)
+    set(program $<TARGET_FILE:kvctl>)
+  elseif(KVHOST_KVCTL)
+    set(program ${KVHOST_KVCTL})
+  else()
+    set(program kvctl)
+  endif()
+  add_custom_target(compare-${name}
+    COMMAND ${program} compaction compare $<TARGET_FILE:${name}> ${ARGN}
+    USES_TERMINAL VERBATIM)
+  add_dependencies(compare-${name} ${name})
+  if(NOT TARGET compare)
+    add_custom_target(compare)
+    set_target_properties(compare PROPERTIES KVHOST_COMPARES TRUE)
+  endif()
+  # The project may have a target of its own with this name.
+  get_target_property(is_ours compare KVHOST_COMPARES)
+  if(is_ours)
+    add_dependencies(compare compare-${name})
+  endif()
 endfunction()

@@ -9,8 +9,9 @@ const std::vector<CommandSpec>& command_table() {
     std::vector<CommandSpec> list;
     for (const auto family :
          {&data_commands, &history_commands, &transfer_commands, &lease_commands, &node_commands,
-          &activity_commands, &backup_commands, &cluster_commands, &shard_commands, &init_commands, &user_commands,
-          &offline_commands, &plugin_commands, &tools_commands}) {
+          &compaction_commands, &activity_commands, &backup_commands, &cluster_commands,
+          &shard_commands, &init_commands, &user_commands, &offline_commands, &plugin_commands,
+          &tools_commands}) {
       const bool uses_keys =
           family == &data_commands || family == &history_commands || family == &transfer_commands;
       for (auto& command : family()) {

@@ -40,6 +40,7 @@ std::vector<CommandSpec> history_commands();
 std::vector<CommandSpec> transfer_commands();
 std::vector<CommandSpec> lease_commands();
 std::vector<CommandSpec> node_commands();
+std::vector<CommandSpec> compaction_commands();
 std::vector<CommandSpec> activity_commands();
 std::vector<CommandSpec> backup_commands();
 std::vector<CommandSpec> cluster_commands();

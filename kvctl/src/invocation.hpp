@@ -25,6 +25,8 @@ enum class Format { kText, kJson, kTable };
 inline constexpr std::string_view kRedisLoginRequired = "redis-login-required";
 // The reason of an error from a command that continues its work when it is repeated.
 inline constexpr std::string_view kCanBeContinued = "can-be-continued";
+// The reason of an error from a policy that ran without a node.
+inline constexpr std::string_view kPolicyFailed = "policy-failed";
 // A deadline has 32 bits in the TCP protocol. The client's pings reveal a lost connection earlier.
 inline constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::days(49);
 inline constexpr uint32_t kLastKeySpace = 15;

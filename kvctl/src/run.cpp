@@ -233,7 +233,7 @@ Status expand_paths(Invocation& call, const CommandSpec& command) {
     for (const OptionSpec& option : *options) {
       const auto given = call.options.find(std::string(option.name));
       if (given == call.options.end() || !is_path(option.value)) continue;
-      KVHOST_TRY(check_is_local(given->second, "--" + given->first));
+      if (option.value != "BACKUP") KVHOST_TRY(check_is_local(given->second, "--" + given->first));
       paths.push_back(&given->second);
     }
   }
@@ -263,6 +263,7 @@ std::string_view remedy_for(const Status& status) {
     return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
   }
   if (reason == kCanBeContinued) return "Repeat the command to continue.";
+  if (reason == kPolicyFailed) return "`kvctl plugin validate FILE` looks for faults in a policy.";
   if (reason == KVH_REASON_LOGIN_REQUIRED) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
   if (reason == KVH_REASON_TLS_REQUIRED) return "Pass --cacert FILE, or set KVCTL_CACERT.";
   if (reason == KVH_REASON_CERTIFICATE_REQUIRED) return "Pass --cert FILE and --key FILE.";

@@ -162,6 +162,11 @@ Result<std::unique_ptr<Snapshot>> EngineImpl::snapshot_before(uint64_t version, 
 Result<std::unique_ptr<Snapshot>> EngineImpl::hold_floor() {
   if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
   if (history_ == nullptr) return no_history();
+  return keep_versions();
+}
+
+Result<std::unique_ptr<Snapshot>> EngineImpl::keep_versions() {
+  if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
   return snapshots_->hold_floor(visible_);
 }
 

@@ -94,6 +94,7 @@ class EngineImpl final : public Engine,
   Result<std::unique_ptr<Snapshot>> snapshot_at(Moment moment) override;
   Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version, uint64_t time_ms) override;
   Result<std::unique_ptr<Snapshot>> hold_floor() override;
+  Result<std::unique_ptr<Snapshot>> keep_versions() override;
   uint64_t tracked_from(uint32_t space) override { return tracked_.from(space); }
   Result<KeyEstimate> estimate_keys_in(const Snapshot& state, const Range& range) override;
   Status read_history(uint64_t version, ChangeHistory::Page& page) override;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <sstream>
 
+#include "config/repeated_sections.hpp"
 #include "kvhost/toml.hpp"
 
 namespace kvhost::host {
@@ -70,6 +71,16 @@ void set_places(ConfigValue& value, const SourcePlace& place) {
   }
 }
 
+// The detail has the form SOURCE:LINE:COLUMN.
+toml::source_position position_of(const Status& error, const std::string& source) {
+  const std::string location(error.detail(KVH_DETAIL_LOCATION).value_or(source));
+  std::istringstream numbers(location.substr(std::min(source.size(), location.size())));
+  toml::source_position at{};
+  char colon = 0;
+  numbers >> colon >> at.line >> colon >> at.column;
+  return at;
+}
+
 }  // namespace
 
 Result<ConfigValue> parse_config_text(std::string_view text, std::string_view source_name) {
@@ -96,7 +107,12 @@ Result<ConfigValue> read_config_file(const std::string& path) {
   if (text.size() > kLargest) {
     return toml_error(path, {}, "the configuration file exceeds the limit of 4 MiB");
   }
-  return parse_config_text(text, path);
+  auto parsed = parse_config_text(text, path);
+  if (parsed) return parsed;
+  const toml::source_position at = position_of(parsed.error(), path);
+  const std::string advice = repeated_section_advice(text, at.line);
+  if (advice.empty()) return parsed;
+  return toml_error(path, at, std::string(parsed.error().cause()) + advice);
 }
 
 ConfigValue parse_argument_value(std::string_view text, const SourcePlace& place) {

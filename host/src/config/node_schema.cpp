@@ -27,6 +27,7 @@ constexpr auto kNodeOptions = kvhost::options(
         .doc("the data directory; a relative path is resolved against this file's directory"),
     kvhost::file_path("backup_dir", "./backups").doc("the directory for checkpoints and backups"),
     with_default(kvhost::strings("plugin_path"), "/usr/lib/kvhost/plugins")
+        .reloadable()
         .doc("directories to search for plugins, in addition to ../lib/kvhost/plugins relative to "
              "the program"),
     kvhost::duration("request_timeout", "5s")

@@ -10,6 +10,7 @@
 #include "config/member_variables.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
+#include "config/repeated_sections.hpp"
 #include "diagnosis/released_strategies.hpp"
 #include "kvhost/memory_limit.hpp"
 #include "support/backup_paths.hpp"
@@ -326,7 +327,8 @@ class SettingsReader {
         if (member.value.type != ConfigType::kString || component.plugin.empty()) {
           complain(member.value.place, component.section +
                                            " plugin: expected the name of a component, found " +
-                                           member.value.describe() + ".");
+                                           member.value.describe() + "." +
+                                           unnamed_plugin_advice(section.name));
           return std::nullopt;
         }
       } else if (member.key == "options") {
@@ -346,8 +348,9 @@ class SettingsReader {
       }
     }
     if (component.plugin.empty()) {
-      complain(table.place,
-               component.section + " plugin: missing; expected the name of a component.");
+      complain(table.place, component.section +
+                                " plugin: missing; expected the name of a component." +
+                                unnamed_plugin_advice(section.name));
       return std::nullopt;
     }
     check_none(section, component);

@@ -158,9 +158,13 @@ void ComponentsOwner::release(Deadline deadline) {
   unstarted_.clear();
 }
 
-PartChanges ComponentsOwner::begin_changes() {
+void ComponentsOwner::scan_plugins(const NodeSettings& settings) {
+  registry_ = PluginRegistry::scan(PluginRegistry::search_path(settings.plugin_path));
+}
+
+PartChanges ComponentsOwner::begin_changes(const NodeSettings& settings) {
   KVHOST_INVARIANT(state_ == State::kServing && is_up_, "only a running node can be reloaded");
-  registry_ = PluginRegistry::scan(PluginRegistry::search_path(context_.settings.plugin_path));
+  scan_plugins(settings);
   return {running_, factory_, context_.node_log};
 }
 

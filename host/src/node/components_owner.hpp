@@ -52,8 +52,10 @@ class ComponentsOwner final : public ComponentsView, private MetricsSource {
   void stop(Deadline deadline);
   void release(Deadline deadline);
 
-  // Scans the plugin path again, and returns an empty set of changes.
-  PartChanges begin_changes();
+  // Reads the directories in the plugin path of `settings`.
+  void scan_plugins(const NodeSettings& settings);
+  // Does the same, and returns an empty set of changes.
+  PartChanges begin_changes(const NodeSettings& settings);
   // Puts prepared changes in force.
   void commit(PartChanges& changes);
   // Shows the current registry, parts and settings to other threads.

@@ -3,32 +3,16 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "config/config_file.hpp"
 #include "config/node_schema.hpp"
 #include "kvhost/abi/metrics.h"
+#include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
+#include "node/chosen_policy.hpp"
 #include "plugin/plugin_library.hpp"
 
 namespace kvhost::host {
 namespace {
-
-// Lines of TOML, or the inline table that fits on a command line: `{ fanout = 8, max_runs = 9 }`.
-Result<ConfigValue> parse_given_options(const std::string& text) {
-  const bool is_inline = text.find_first_not_of(" \t\n") != std::string::npos &&
-                         text[text.find_first_not_of(" \t\n")] == '{';
-  auto parsed =
-      parse_config_text(is_inline ? "options = " + text : text, "compaction use --options");
-  if (!parsed) return Status(StatusCode::INVALID_ARGUMENT, parsed.error().message());
-  if (!is_inline) return std::move(*parsed);
-  auto* const table = parsed->find("options");
-  if (parsed->members.size() == 1 && table != nullptr && table->type == ConfigType::kTable) {
-    return std::move(*table);
-  }
-  return Status(StatusCode::INVALID_ARGUMENT,
-                "compaction use --options: expected lines of TOML or one inline table, found \"" +
-                    text + "\"");
-}
 
 std::string joined(const std::vector<std::string>& words) {
   std::string text;
@@ -38,6 +22,12 @@ std::string joined(const std::vector<std::string>& words) {
 
 bool has_changed_on_disk(const LoadedComponent& component) {
   return plugin_content_hash(component.file) != component.content_hash;
+}
+
+// Whether the next start would load other code, perhaps from another directory.
+bool has_new_strategy_file(PluginRegistry& registry, const PlannedComponent& plan) {
+  const auto file = registry.file_of(KVH_KIND_REPLICATION, plan.settings.plugin);
+  return plugin_content_hash(file.value_or(plan.component.file)) != plan.component.content_hash;
 }
 
 bool is_named(const PluginManifest& manifest, const std::string& component,
@@ -110,6 +100,7 @@ NodeSettings Reloader::plan_reload(const NodeSettings& fresh, PartChanges& chang
                               fresh.authenticators.empty() != settings_.authenticators.empty())) {
     diagnostics.add({}, "[security]: turning TLS or authentication on or off requires a restart");
   }
+  next.plugin_path = fresh.plugin_path;
   next.log_level = fresh.log_level;
   next.drain_timeout = fresh.drain_timeout;
   next.handover_timeout = fresh.handover_timeout;
@@ -132,23 +123,36 @@ NodeSettings Reloader::plan_reload(const NodeSettings& fresh, PartChanges& chang
     changes.plan_options(*strategy,
                          validate_options(plan.component.options, options ? &*options : nullptr,
                                           plan.context, fresh.replication.place, diagnostics));
-    if (has_changed_on_disk(plan.component)) {
+    if (has_new_strategy_file(registry_, plan)) {
       changes.needs_restart.push_back("the new file of " + plan.component.name);
+    }
+    // The running strategy does not need its file, but the next start does.
+    const auto file = registry_.file_of(KVH_KIND_REPLICATION, fresh.replication.plugin);
+    if (!file && fresh.plugin_path != settings_.plugin_path) {
+      diagnostics.add(fresh.replication.place,
+                      "[replication] plugin: the node could not start again with the new "
+                      "[node] plugin_path: " +
+                          file.error().message());
     }
   }
   NodeSettings replaceable = next;
   replaceable.replication = {};
   replaceable.authenticators.clear();
   // A policy that an administrator has chosen stays, until the file names another one.
+  bool has_chosen_policy_lost_its_file = false;
   for (const Part* const policy : components_.running().of_kind(KVH_KIND_COMPACTION)) {
     if (fresh.compaction.plugin == settings_.compaction.plugin &&
         policy->plan.settings.plugin != settings_.compaction.plugin) {
-      replaceable.compaction = policy->plan.settings;
+      has_chosen_policy_lost_its_file =
+          !registry_.file_of(KVH_KIND_COMPACTION, policy->plan.settings.plugin);
+      if (!has_chosen_policy_lost_its_file) replaceable.compaction = policy->plan.settings;
     }
   }
   NodePlan plan = plan_node(replaceable, registry_, diagnostics);
   if (!diagnostics.empty()) return next;
-  if (plan.compaction) changes.plan_kind(KVH_KIND_COMPACTION, {std::move(*plan.compaction)});
+  if (plan.compaction && !has_chosen_policy_lost_its_file) {
+    changes.plan_kind(KVH_KIND_COMPACTION, {std::move(*plan.compaction)});
+  }
   changes.plan_kind(KVH_KIND_TRANSPORT, std::move(plan.transports));
   changes.plan_kind(KVH_KIND_EXPORTER, std::move(plan.exporters));
   changes.plan_kind(KVH_KIND_SERVICE, std::move(plan.services));
@@ -187,21 +191,16 @@ void Reloader::commit(PartChanges& changes) {
 
 Result<std::string> Reloader::reload() {
   Diagnostics diagnostics;
-  PartChanges changes = components_.begin_changes();
   const uint64_t fingerprint = file_.read();
   std::optional<NodeSettings> next = read_node_settings(context_.request, diagnostics);
+  PartChanges changes = components_.begin_changes(next ? *next : settings_);
   if (next) membership_.note_bootstrap(*next);
   const std::string configured = next ? next->replication.plugin : "";
-  const bool has_new_path = next && next->plugin_path != settings_.plugin_path;
   if (next) next = plan_reload(*next, changes, diagnostics);
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
   has_last_failed_ = security == nullptr || !changes.prepare(diagnostics);
   if (has_last_failed_) {
-    if (has_new_path) {
-      diagnostics.add({},
-                      "[node] plugin_path has changed, which takes effect only after a restart. "
-                      "Until then, plugins in a new directory are not found.");
-    }
+    components_.scan_plugins(settings_);
     access_.audit_reload(false, diagnostics.to_status().message());
     components_.publish_pages();
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
@@ -253,7 +252,7 @@ Result<std::string> Reloader::reload_plugins(std::string_view name) {
 
 Result<std::string> Reloader::replace_changed_plugins(const std::string& name) {
   Diagnostics diagnostics;
-  PartChanges changes = components_.begin_changes();
+  PartChanges changes = components_.begin_changes(settings_);
   components_.publish_pages();
   bool is_running = name.empty();
   const auto is_wanted = [&](const LoadedComponent& component) {
@@ -270,7 +269,7 @@ Result<std::string> Reloader::replace_changed_plugins(const std::string& name) {
   }
   const Part* const strategy = membership_.strategy();
   if (strategy != nullptr && is_wanted(strategy->plan.component) &&
-      has_changed_on_disk(strategy->plan.component)) {
+      has_new_strategy_file(registry_, strategy->plan)) {
     changes.needs_restart.push_back("the new file of " + strategy->plan.component.name);
   }
   bool has_new_authenticator = false;
@@ -334,18 +333,11 @@ bool Reloader::is_policy_configured() {
 }
 
 Status Reloader::switch_compaction(const std::string& name, const std::string& options) {
-  ComponentSettings chosen;
-  chosen.section = "[compaction]";
-  chosen.plugin = name;
-  chosen.place.source = std::make_shared<const std::string>("compaction use " + name);
-  // The file's options belong to the policy that it names.
-  if (name == settings_.compaction.plugin) chosen = settings_.compaction;
-  if (!options.empty()) {
-    KVHOST_TRY_ASSIGN(chosen.options, parse_given_options(options));
-    chosen.options_place = chosen.options->place;
-  }
+  KVHOST_TRY_ASSIGN(const ComponentSettings chosen,
+                    chosen_policy(settings_, name, options, "compaction use " + name,
+                                  "compaction use --options"));
   Diagnostics diagnostics;
-  PartChanges changes = components_.begin_changes();
+  PartChanges changes = components_.begin_changes(settings_);
   auto planned = plan_component(settings_, chosen, registry_, diagnostics);
   components_.publish_pages();
   if (!diagnostics.empty()) {

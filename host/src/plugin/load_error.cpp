@@ -10,7 +10,7 @@ const std::vector<LoadErrorInfo>& load_errors() {
       {LoadCause::kUnknownName, "plugin-unknown", CONFIG_ERROR,
        "No plugin file provides a component of that name and kind.",
        "Install the plugin in one of the searched directories, or add its directory to [node] "
-       "plugin_path"},
+       "plugin_path, which a running node reads on SIGHUP"},
       {LoadCause::kWrongKind, "plugin-wrong-kind", CONFIG_ERROR,
        "The name belongs to a component of a different kind.",
        "Name a component of the kind that this section requires"},

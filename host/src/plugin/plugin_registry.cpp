@@ -101,6 +101,14 @@ PluginRegistry PluginRegistry::scan(const std::vector<std::string>& directories)
   return registry;
 }
 
+PluginRegistry PluginRegistry::of_file(const std::string& path) {
+  PluginRegistry registry;
+  const std::string file = canonical_text(path);
+  registry.directories_.push_back({fs::path(file).parent_path(), {}});
+  registry.add_file(file);
+  return registry;
+}
+
 void PluginRegistry::scan_directory(const std::string& directory) {
   const std::string path = canonical_text(directory);
   for (const auto& searched : directories_) {
@@ -185,7 +193,7 @@ Status PluginRegistry::unknown(std::string_view kind, std::string_view name) con
   return load_error(LoadCause::kUnknownName, text, build_advice(directories_));
 }
 
-Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_view name) {
+Result<PluginRegistry::Match> PluginRegistry::choose(std::string_view kind, std::string_view name) {
   const auto named = find(name);
   std::vector<Match> matches;
   std::copy_if(named.begin(), named.end(), std::back_inserter(matches),
@@ -225,17 +233,26 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
                           file_text(*matches[1].candidate),
                       std::move(next));
   }
-  auto& candidate = *matches.front().candidate;
+  const PluginCandidate& candidate = *matches.front().candidate;
+  if (candidate.state != CandidateState::kFailed) return matches.front();
+  return Status(StatusCode::PLUGIN_INCOMPATIBLE, file_text(candidate) + ": " + candidate.reason);
+}
+
+Result<std::string> PluginRegistry::file_of(std::string_view kind, std::string_view name) {
+  KVHOST_TRY_ASSIGN(const Match match, choose(kind, name));
+  return match.candidate->path;
+}
+
+Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_view name) {
+  KVHOST_TRY_ASSIGN(const Match match, choose(kind, name));
+  auto& candidate = *match.candidate;
   const std::string file = file_text(candidate);
-  if (candidate.state == CandidateState::kFailed) {
-    return Status(StatusCode::PLUGIN_INCOMPATIBLE, file + ": " + candidate.reason);
-  }
   const std::string shown = candidate.manifest->name_and_version() + " (" + candidate.path + ")";
   const PluginCall call(shown);
   const auto plugin = load_plugin_library(candidate.path);
   note_loaded_code(candidate.path, shown);
   auto component = plugin ? read_component(*plugin->plugin, *candidate.manifest, candidate.path,
-                                           *matches.front().component)
+                                           *match.component)
                           : Result<LoadedComponent>(plugin.error());
   if (!component) {
     candidate.state = CandidateState::kFailed;

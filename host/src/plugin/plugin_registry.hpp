@@ -45,11 +45,15 @@ class PluginRegistry {
   // Reads the manifest of every *.so in `directories`; runs no code. Never fails: what is wrong
   // with a file is told with the file.
   static PluginRegistry scan(const std::vector<std::string>& directories);
+  // Like scan(), for one file.
+  static PluginRegistry of_file(const std::string& path);
   // `[node] plugin_path` after the directory that belongs to this program, ../lib/kvhost/plugins.
   static std::vector<std::string> search_path(const std::vector<std::string>& plugin_path);
 
   // The component `name` ("tiered" or "org.example.tiered/tiered") of a kind, mapped and checked.
   Result<LoadedComponent> load(std::string_view kind, std::string_view name);
+  // The file that load() would choose. It runs no code of a plugin.
+  Result<std::string> file_of(std::string_view kind, std::string_view name);
 
   // Shows the file of a running component as loaded, or as changed if its content now differs.
   void show_as_running(const LoadedComponent& component);
@@ -65,6 +69,7 @@ class PluginRegistry {
   void scan_directory(const std::string& directory);
   void add_file(const std::string& path);
   std::vector<Match> find(std::string_view name);
+  Result<Match> choose(std::string_view kind, std::string_view name);
   Status unknown(std::string_view kind, std::string_view name) const;
   std::string searched_text() const;
 

@@ -79,16 +79,6 @@ Result<std::optional<backup::RemotePath>> remote_of(const Invocation& call,
   return std::optional<backup::RemotePath>();
 }
 
-Result<std::unique_ptr<BackupPlace>> open_place(const Invocation& call, const std::string& path) {
-  KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, path));
-  if (remote) return make_remote_place(call, *remote);
-  if (path.empty()) {
-    return Status(StatusCode::INVALID_ARGUMENT,
-                  "expected a directory or a remote, found an empty string");
-  }
-  return make_folder_place(path);
-}
-
 struct NamedBackup {
   std::unique_ptr<BackupPlace> place;
   std::string name;
@@ -396,6 +386,16 @@ Status run_checkpoint(Invocation& call) {
 }  // namespace
 
 Status run_cluster_restore(Invocation& call) { return restore(call, /*as_seed=*/true); }
+
+Result<std::unique_ptr<BackupPlace>> open_place(const Invocation& call, const std::string& path) {
+  KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, path));
+  if (remote) return make_remote_place(call, *remote);
+  if (path.empty()) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "expected a directory or a remote, found an empty string");
+  }
+  return make_folder_place(path);
+}
 
 std::vector<OptionSpec> restore_options() {
   return {{"shard", "SHARD", "the shard to restore, if BACKUP holds several"},

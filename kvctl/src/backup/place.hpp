@@ -60,9 +60,14 @@ class BackupPlace {
   virtual Status withdraw(const std::string& name) = 0;
 };
 
+// `path` is a directory or a remote.
+Result<std::unique_ptr<BackupPlace>> open_place(const Invocation& call, const std::string& path);
 std::unique_ptr<BackupPlace> make_folder_place(std::string root);
 Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
                                                        const backup::RemotePath& root);
+
+// For files as large as a whole backup, which may not fit into /tmp.
+std::string large_temporary_folder(const Streams& streams);
 
 engine::BackupInfo info_of(const backup::Listing& listing);
 // Takes the database id and the incarnation from the copy in `directory`.

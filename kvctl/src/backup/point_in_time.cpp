@@ -68,8 +68,8 @@ Status check_is_outside_move(const engine::Archive& archive, const engine::Recov
                                     ", when the move began, or choose a time after the move"};
 }
 
-Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& archives) {
-  const std::string& place = call.arguments[0];
+Result<const engine::Archive*> chosen_database(Invocation& call, const std::string& place,
+                                               const Archives& archives) {
   if (archives.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   place +
@@ -223,6 +223,12 @@ Recovery report_recovery(Invocation& call, const Listings& backups,
 
 }  // namespace
 
+Result<engine::Archive> chosen_archive(Invocation& call, const std::string& place,
+                                       const Archives& archives) {
+  KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_database(call, place, archives));
+  return chosen_incarnation(call, *archive);
+}
+
 Status check_jump(BackupPlace& place, const std::string& name, uint64_t jump) {
   if (jump == 0) return {};
   // The restore itself reports a backup that cannot be read.
@@ -253,7 +259,8 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
     before = *parsed;
   }
   KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
-  KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, contents.archives));
+  KVHOST_TRY_ASSIGN(const engine::Archive* const archive,
+                    chosen_database(call, call.arguments[0], contents.archives));
   KVHOST_TRY_ASSIGN(engine::Archive usable, chosen_incarnation(call, *archive));
   // The history also leads from an earlier backup to the target.
   for (uint64_t wanted_version = 0;;) {

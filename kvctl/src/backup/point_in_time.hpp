@@ -25,6 +25,9 @@ struct PlaceContents {
 };
 // The backups match the history files, even if a service prunes both meanwhile.
 Result<PlaceContents> read_place(BackupPlace& place);
+// Follows the options --database, --shard and --incarnation. `place` is the path for messages.
+Result<engine::Archive> chosen_archive(Invocation& call, const std::string& place,
+                                       const Archives& archives);
 // One line for each interval that has a history.
 std::string restorable_text(const Archives& archives);
 // Adds `restorable_to` if history files continue the backup.

@@ -199,6 +199,11 @@ class RemotePlace final : public BackupPlace {
 
 }  // namespace
 
+std::string large_temporary_folder(const Streams& streams) {
+  const std::string given = streams.variable("TMPDIR");
+  return given.empty() ? "/var/tmp" : given;
+}
+
 Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
                                                        const backup::RemotePath& root) {
   const auto active = std::make_shared<BackupSource*>(nullptr);
@@ -209,9 +214,7 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
     return false;
   };
   KVHOST_TRY_ASSIGN(backup::Rclone rclone, backup::Rclone::find(root, std::move(settings)));
-  // /tmp is often in memory, and a whole backup may have to fit.
-  const std::string given = call.streams.variable("TMPDIR");
-  const std::string scratch = given.empty() ? "/var/tmp" : given;
+  const std::string scratch = large_temporary_folder(call.streams);
   remove_leftovers(scratch, backup::Scratch::kPrefix, "");
   return std::unique_ptr<BackupPlace>(
       std::make_unique<RemotePlace>(call,

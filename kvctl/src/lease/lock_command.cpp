@@ -10,6 +10,7 @@
 #include <csignal>
 #include <system_error>
 
+#include "held_signals.hpp"
 #include "kvhost/client/lock.hpp"
 #include "kvhost/listen.hpp"
 #include "text.hpp"
@@ -18,40 +19,6 @@ namespace kvhost::kvctl {
 namespace {
 
 constexpr int kSignalExitBase = 128;
-
-// Blocks the signals that end a process, so that the lock is released before kvctl exits.
-class HeldSignals {
- public:
-  HeldSignals() {
-    sigemptyset(&held_);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
-      struct sigaction action {};
-      ::sigaction(signal, nullptr, &action);
-      // A blocked signal is queued even if it is ignored, as SIGHUP is under nohup.
-      if (action.sa_handler != SIG_IGN) sigaddset(&held_, signal);
-    }
-    sigaddset(&held_, SIGCHLD);
-    ::pthread_sigmask(SIG_BLOCK, &held_, &before_);
-    // An inherited SIG_IGN would discard the command's exit code.
-    static_cast<void>(std::signal(SIGCHLD, SIG_DFL));
-  }
-  ~HeldSignals() { restore(); }
-  HeldSignals(const HeldSignals&) = delete;
-  HeldSignals& operator=(const HeldSignals&) = delete;
-
-  void restore() const { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  // Returns the signal that asks kvctl to end, with si_signo 0 if there is none.
-  siginfo_t take(std::chrono::nanoseconds wait) const {
-    const timespec timeout{0, static_cast<long>(wait.count())};
-    siginfo_t info{};
-    const int signal = ::sigtimedwait(&held_, &info, &timeout);
-    return signal < 0 || signal == SIGCHLD ? siginfo_t{} : info;
-  }
-
- private:
-  sigset_t held_{};
-  sigset_t before_{};
-};
 
 std::vector<char*> c_strings(std::vector<std::string>& texts) {
   std::vector<char*> pointers;

@@ -17,3 +17,6 @@ target_link_libraries(@NAME@_test PRIVATE kvhost::sdk)
 add_test(NAME @NAME@ COMMAND @NAME@_test)
 # What every plugin of its kind has to stand: `kvctl plugin validate @NAME@.so`.
 kvhost_validate_plugin(@NAME@)
+
+# `cmake --build build --target compare` measures the policy beside these others.
+kvhost_compare_policy(@NAME@ leveled tiered lazy-leveled time-window)

@@ -52,7 +52,8 @@ function(kvhost_add_page_test page)
 endfunction()
 
 kvhost_add_page_test(README.md)
-foreach(page HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING PROXIES)
+foreach(page HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING
+    COMPARE PROXIES)
   kvhost_add_page_test(docs/operating/${page}.md)
 endforeach()
 foreach(page applications/CONCEPTS applications/WATCH applications/LEASES protocols/http protocols/resp)

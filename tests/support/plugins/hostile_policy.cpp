@@ -37,7 +37,7 @@ class Hostile final : public kvhost::CompactionPolicy {
  public:
   static constexpr auto kOptions = kvhost::options(
       kvhost::string("mode").required().doc("what it does wrong"),
-      kvhost::duration("hang", "1h").doc("how long `hang` and `hang-in-stop` take"),
+      kvhost::duration("hang", "1h").doc("how long the modes that hang take"),
       kvhost::integer("good_plans", 0).min(0).max(1000).doc("empty plans before the misbehaviour"));
 
   Hostile(std::string mode, std::chrono::nanoseconds hang, int64_t good_plans)
@@ -49,7 +49,10 @@ class Hostile final : public kvhost::CompactionPolicy {
                                      config.integer("good_plans"));
   }
 
-  kvhost::Status start() { return {}; }
+  kvhost::Status start() {
+    if (mode_ == "hang-in-start") std::this_thread::sleep_for(hang_);
+    return {};
+  }
   void stop(kvhost::Deadline) {
     if (mode_ == "hang-in-stop") std::this_thread::sleep_for(hang_);
   }

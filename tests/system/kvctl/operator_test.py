@@ -1,9 +1,10 @@
 """What an operator sees on a terminal, and the forms in which operators write configurations."""
+import re
 import socket
 import subprocess
 import tomllib
 
-from nodes import BUILD, PATIENCE_S, FieldTest, on_terminal
+from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, on_terminal
 
 HOSTILE = "\x1b]0;title\x07\x9b31m\u202e\r"
 
@@ -69,6 +70,27 @@ class Configuration(FieldTest):
         refused = self.print_config(node)
         self.assertEqual(refused.returncode, 78)
         self.assertRegex(refused.stderr, "backup_dir: .*SPARE is not set")
+
+    def test_the_error_for_a_second_exporter_shows_the_lines_to_write(self):
+        def check(lines):
+            path.write_text("\n".join(lines))
+            return subprocess.run([BUILD / "bin/kvhost", "--check-config", "--config", path],
+                                  capture_output=True, text=True, timeout=PATIENCE_S)
+        kvctl("init", self.folder / "made", "--no-security")
+        path, = (self.folder / "made").rglob("*.toml")
+        written = path.read_text().splitlines()
+        for header in ("[metrics]", "[[metrics]]"):
+            lines = [*written, header, 'plugin = "prometheus"', 'options.listen = "127.0.0.1:1"']
+            advice = re.findall(r"Replace line (\d+) with:((?:\n +\S.*)+)", check(lines).stderr)
+            self.assertTrue(advice)
+            for number, replacement in advice:
+                lines[int(number) - 1] = replacement
+            self.assertEqual(check(lines).returncode, 0, lines)
+        unnamed = [line.replace("[metrics]", "[[metrics]]") for line in written]
+        second = ["[[metrics]]", 'plugin = "prometheus"']
+        for lines in (unnamed, ["\ufeff[metrics]", *second], ["[metrics.options]", *second],
+                      ['metrics.options.listen = "127.0.0.1:1"', *second]):
+            self.assertRegex(check(lines).stderr, r'\[\[metrics\]\]\n +plugin = "prometheus"')
 
     def test_a_database_in_a_folder_named_tilde_stays_in_use(self):
         node = self.node({"node.data_dir": str(self.folder / "~/data")})

@@ -25,6 +25,7 @@ grep -q 'kvctl plugin new' "$work/transcript.sh" || fail "$page has no transcrip
 cat >>"$work/transcript.sh" <<'END'
 kill -TERM $!
 wait $!
+cmake --build build --target compare >../compared
 END
 cd "$work"
 timeout 800 bash -euo pipefail transcript.sh >"$work/out" 2>"$work/err" || {
@@ -34,4 +35,5 @@ timeout 800 bash -euo pipefail transcript.sh >"$work/out" 2>"$work/err" || {
 grep -q 'checks passed' "$work/out" || fail "nothing was validated"
 [[ $(tail -n 1 "$work/out") == red ]] || fail "the last line is $(tail -n 1 "$work/out")"
 grep -q 'mine' "$work/err" || fail "the node's log does not tell of the policy"
+grep -q '^mine  *[0-9]' "$work/compared" || fail "the target compare did not measure the policy"
 echo "first hour: done"

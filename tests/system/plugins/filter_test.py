@@ -136,15 +136,24 @@ class Replacement(FilterFieldTest):
         self.assertTrue(self.reload(node))
         self.assertEqual(client("SET", "k", "refuse"), "OK")
 
-    def test_a_reload_says_that_a_new_plugin_path_needs_a_restart(self):
+    def test_a_reload_finds_plugins_in_a_new_plugin_path(self):
         node = self.node().start().wait_ready()
-        node.config |= {"node.plugin_path": [str(BUILT)], "filter": [fickle("a")]}
+        client = self.keep(Redis(node.host))
+        node.config |= {"node.plugin_path": [str(BUILT)], "filter": [fickle("a", unknown=1)]}
         self.assertFalse(self.reload(node))
-        node.wait_for_log("[node] plugin_path has changed, which takes effect only after a restart")
+        self.assertNotIn("fickle", node.kvctl("plugin", "list").stdout)
+        node.config["filter"] = [fickle("a")]
+        self.assertTrue(self.reload(node))
+        self.assertIn("refused the write", client("SET", "k", "refuse"))
+        self.assertNotIn("restart", node.log())
+
+        node.config["node.plugin_path"] = [str(self.folder)]
+        self.assertFalse(self.reload(node))
         refused = subprocess.run([BUILD / "bin/kvhost", "--reload", str(node.process.pid)],
                                  capture_output=True, text=True, timeout=60)
-        self.assertIn("plugin_path has changed", refused.stderr)
+        self.assertIn("fickle", refused.stderr)
         self.assertNotIn("the defaults", refused.stderr)
+        self.assertIn("refused the write", client("SET", "k", "refuse"))
 
     def test_an_instance_stops_only_after_its_last_check(self):
         node = self.filtered(fickle("old")).start().wait_ready()

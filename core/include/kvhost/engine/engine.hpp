@@ -291,6 +291,11 @@ class Engine {
   virtual void start_writes() {}
   // See WriteBatch::track(). It is 0 for a space that is not tracked, and does not touch the disk.
   virtual uint64_t tracked_from(uint32_t /*space*/) { return 0; }
+  // While the result lives, flushes and compactions keep the present state and every later one, as
+  // they do for Options::history_retention. It needs no history.
+  virtual Result<std::unique_ptr<Snapshot>> keep_versions() {
+    return Status(StatusCode::NOT_SUPPORTED, "this engine does not support keeping versions");
+  }
 
  protected:
   static Status no_history() {

@@ -19,8 +19,8 @@ class Scratch {
  public:
   static constexpr const char* kPrefix = ".kvhost-transfer-";
 
-  explicit Scratch(const std::filesystem::path& parent)
-      : path_((parent / kPrefix).string() + "XXXXXX") {
+  explicit Scratch(const std::filesystem::path& parent, const char* prefix = kPrefix)
+      : path_((parent / prefix).string() + "XXXXXX") {
     if (::mkdtemp(path_.data()) == nullptr) fail("cannot create a temporary folder", parent);
     path_ = std::filesystem::absolute(path_);
   }
