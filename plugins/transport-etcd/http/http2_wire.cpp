@@ -87,7 +87,7 @@ struct Http2Wire::Callbacks {
     const nghttp2_frame_hd& header = frame->hd;
     if (header.type == NGHTTP2_PING && (header.flags & NGHTTP2_FLAG_ACK) != 0 &&
         wire.drain_calls_ == 1 && frame->ping.opaque_data[0] == kDrainPing[0]) {
-      wire.drain();
+      wire.is_drain_confirmed_ = true;
     }
     if (header.type == NGHTTP2_SETTINGS && (header.flags & NGHTTP2_FLAG_ACK) != 0) {
       --wire.unconfirmed_settings_;
@@ -95,6 +95,9 @@ struct Http2Wire::Callbacks {
       for (const auto& [id, stream] : wire.streams_) wire.reopen_window(*stream.exchange);
     }
     if (header.type != NGHTTP2_HEADERS && header.type != NGHTTP2_DATA) return 0;
+    // The library accepts streams until the GOAWAY has left, and only then refuses them. The client
+    // repeats such a call elsewhere, so starting it here would execute it twice.
+    if (header.stream_id > wire.last_stream_id_) return 0;
     if (header.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
       Stream& stream =
           wire.streams_.emplace(header.stream_id, Stream{wire.make_exchange_()}).first->second;
@@ -220,6 +223,8 @@ Http2Wire::Stream* Http2Wire::find(int32_t id) {
 std::size_t Http2Wire::receive(std::string_view bytes) {
   const auto* const data = reinterpret_cast<const uint8_t*>(bytes.data());
   is_broken_ = is_broken_ || nghttp2_session_mem_recv(session_, data, bytes.size()) < 0;
+  // gRPC's C core sends its waiting requests after the answer to the ping, in the same write.
+  if (is_drain_confirmed_ && drain_calls_ == 1) drain();
   return bytes.size();
 }
 
@@ -302,8 +307,8 @@ void Http2Wire::drain() {
   if (++drain_calls_ == 1) {
     check_memory(nghttp2_submit_shutdown_notice(session_));
   } else if (drain_calls_ == 2) {
-    const int32_t last = nghttp2_session_get_last_proc_stream_id(session_);
-    check_memory(nghttp2_submit_goaway(session_, 0, last, NGHTTP2_NO_ERROR, nullptr, 0));
+    last_stream_id_ = nghttp2_session_get_last_proc_stream_id(session_);
+    check_memory(nghttp2_submit_goaway(session_, 0, last_stream_id_, NGHTTP2_NO_ERROR, nullptr, 0));
   }
 }
 

@@ -52,6 +52,8 @@ class Http2Wire final : public Wire {
   RequestHead head_;
   std::size_t head_bytes_ = 0;
   int drain_calls_ = 0;
+  int32_t last_stream_id_ = INT32_MAX;  // of the final GOAWAY; no later stream gets an exchange
+  bool is_drain_confirmed_ = false;
   std::size_t withheld_bytes_ = 0;  // of the connection's window
   int unconfirmed_settings_ = 1;
   bool is_narrow_ = false;
