@@ -286,10 +286,10 @@ class Reload(EtcdFieldTest):
         plugins = install_copy(node)
         client = self.client(node.start().wait_ready())
         first = client.Put(key=b"k").header.revision
-        stream = self.stream(client)
-        stream.watch(key=b"idle")
         written = [first]
         for _ in range(2):
+            stream = self.stream(client)
+            stream.watch(key=b"idle")
             change(plugins / "transport-etcd.so")
             with ThreadPoolExecutor() as pool:
                 reload = pool.submit(node.kvctl, "plugin", "reload")
@@ -297,7 +297,8 @@ class Reload(EtcdFieldTest):
                     calls = [client.start("Put", key=b"k") for _ in range(8)]
                     written += sorted(call.result().header.revision for call in calls)
             self.assertIn("replaced", reload.result().stdout)
-        self.assert_fails("UNAVAILABLE", "etcdserver: server stopped", stream.next)
+            # The old instance drains after the reload has returned, and accepts watches until then.
+            self.assert_fails("UNAVAILABLE", "etcdserver: server stopped", stream.next)
         stream = self.stream(client)
         stream.watch(key=b"k", start_revision=first)
         self.assertEqual([event.kv.mod_revision for event in stream.events(len(written))], written)
