@@ -70,7 +70,7 @@ struct OpenConnection {
   uint32_t last_stream = 0;
 };
 
-TEST_CASE("HTTP/2: requests that arrive with the answer to the drain's ping are served") {
+TEST_CASE("etcd, HTTP/2: requests that arrive with the answer to the drain's ping are served") {
   OpenConnection connection;
   connection.wire.drain();
   connection.read_output();
@@ -84,7 +84,7 @@ TEST_CASE("HTTP/2: requests that arrive with the answer to the drain's ping are 
   CHECK(std::ranges::none_of(connection.started, &Exchange::is_closed));
 }
 
-TEST_CASE("HTTP/2: a request above the last stream is not started while the GOAWAY is queued") {
+TEST_CASE("etcd, HTTP/2: a request that a queued GOAWAY refuses is not started") {
   OpenConnection connection;
   connection.wire.drain();
   SECTION("the client has answered the ping") {
