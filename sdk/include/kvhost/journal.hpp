@@ -139,6 +139,16 @@ class Journal {
     return detail::read_status(table_->truncate_after(table_->self, handle_, index, &error),
                                &error);
   }
+  // Returns the highest index whose erasure is complete; see kvh_journal.erase_through. Since ABI
+  // 1.5. An older host never asks for an erasure, and this returns 0.
+  Result<uint64_t> erase_through(uint64_t index) const {
+    uint64_t erased = 0;
+    if (!KVH_HAS(table_, kvh_journal, erase_through)) return erased;
+    kvh_error error = detail::make_error();
+    KVHOST_TRY(detail::read_status(
+        table_->erase_through(table_->self, handle_, index, &erased, &error), &error));
+    return erased;
+  }
   Status put_meta(std::string_view name, std::string_view value) const {
     kvh_error error = detail::make_error();
     return detail::read_status(table_->put_meta(table_->self, handle_, detail::to_bytes(name),

@@ -6,8 +6,8 @@
 // A component class T has
 //   static constexpr auto kOptions = kvhost::options(…);      (may be left out: no options)
 //   static Result<std::unique_ptr<T>> create(Context&, const Config&);
-// and derives from CompactionPolicy, Transport, Replication, Exporter, Authenticator, Service or
-// WriteFilter.
+// and derives from CompactionPolicy, Transport, Replication, Exporter, Authenticator, Service,
+// WriteFilter or KeyProvider.
 //
 // KVHOST_PLUGIN also writes the manifest into an ELF section, so that the host and
 // `kvctl plugin inspect` read it without running code.
@@ -23,11 +23,13 @@
 #include "kvhost/context.hpp"
 #include "kvhost/detail/component_checks.hpp"
 #include "kvhost/detail/filter_thunks.hpp"
+#include "kvhost/detail/key_provider_thunks.hpp"
 #include "kvhost/detail/service_thunks.hpp"
 #include "kvhost/detail/thunks.hpp"
 #include "kvhost/exporter.hpp"
 #include "kvhost/filter.hpp"
 #include "kvhost/journal.hpp"
+#include "kvhost/key_provider.hpp"
 #include "kvhost/options.hpp"
 #include "kvhost/replication.hpp"
 #include "kvhost/service.hpp"
@@ -242,6 +244,11 @@ constexpr ComponentSpec filter(std::string_view name, std::string_view doc = {},
                                uint32_t flags = 0) {
   constexpr bool kIsOfKind = std::derived_from<T, WriteFilter>;
   return detail::make_spec<T, detail::FilterThunks, kIsOfKind>({KVH_KIND_FILTER, name, doc, flags});
+}
+template <typename T>
+constexpr ComponentSpec key_provider(std::string_view name, std::string_view doc = {}) {
+  constexpr bool kIsOfKind = std::derived_from<T, KeyProvider>;
+  return detail::make_spec<T, detail::KeyProviderThunks, kIsOfKind>({KVH_KIND_KEYS, name, doc});
 }
 
 }  // namespace kvhost

@@ -160,7 +160,7 @@ class StateMachine {
   // The next five calls came with ABI 1.1; abi/replication.h describes them. An older host reports
   // level 1, no seed and the default memory budget, accepts every peer and cannot advance versions.
   kvh_state_facts facts() const {
-    kvh_state_facts out{sizeof(kvh_state_facts), 0, 1, uint64_t{1} << 30, 0, {}, nullptr, 0, 0};
+    kvh_state_facts out{sizeof(kvh_state_facts), 0, 1, uint64_t{1} << 30, 0, {}, nullptr, 0, 0, 0};
     if (KVH_HAS(table_, kvh_state_machine, facts)) table_->facts(table_->self, &out);
     return out;
   }

@@ -44,6 +44,7 @@ struct StrategyView {
   std::string corruption = {};
   std::vector<Peer> peers = {};
   uint64_t last_term = 0;
+  uint64_t erased_through = 0;
 };
 
 namespace detail {
@@ -80,7 +81,8 @@ inline void send_view(kvh_view_sink sink, const StrategyView& view) {
                      .peers = peers.data(),
                      .peer_count = peers.size(),
                      .peer_stride = sizeof(kvh_view_peer),
-                     .last_term = view.last_term};
+                     .last_term = view.last_term,
+                     .erased_through = view.erased_through};
   sink.fn(sink.ctx, &raw);
 }
 
@@ -110,6 +112,7 @@ inline std::optional<StrategyView> copy_view(const kvh_view& raw) {
     view.leader_commit_index = raw.leader_commit_index;
   }
   if (KVH_COVERS(&raw, kvh_view, last_term)) view.last_term = raw.last_term;
+  if (KVH_COVERS(&raw, kvh_view, erased_through)) view.erased_through = raw.erased_through;
   for (uint64_t i = 0; i < raw.peer_count; ++i) {
     const kvh_view_peer peer = strided(raw.peers, raw.peer_stride, i);
     view.peers.push_back({.id = text(peer.id),

@@ -22,6 +22,7 @@
 #include "kvhost/testing/fake_state_machine.hpp"
 #include "kvhost/testing/fake_store.hpp"
 #include "kvhost/testing/filter_under_test.hpp"
+#include "kvhost/testing/key_provider_under_test.hpp"
 #include "kvhost/testing/service_under_test.hpp"
 #include "kvhost/testing/test_client.hpp"
 #include "kvhost/testing/under_test.hpp"

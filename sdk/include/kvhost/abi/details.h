@@ -29,6 +29,9 @@
  */
 #define KVH_DETAIL_RETRY_AFTER_MS "retry_after_ms"
 
+/* KVH_ENCRYPTION_KEY_MISSING: the id of the key, as 16 hex digits. Since ABI 1.5. */
+#define KVH_DETAIL_KEY_ID "key_id"
+
 /* KVH_COMPACTED: the oldest version and the earliest Unix time in milliseconds that can be read. */
 #define KVH_DETAIL_FLOOR_VERSION "floor_version"
 #define KVH_DETAIL_FLOOR_MS "floor_ms"

@@ -66,6 +66,13 @@ typedef struct kvh_journal {
   /* The indexes held now, and the highest that is durable. [any] */
   int32_t (*bounds)(void* self, uint64_t handle, uint64_t* first, uint64_t* last, uint64_t* durable,
                     uint64_t* disk_bytes) KVH_NOEXCEPT;
+  /* Since ABI 1.5, for kvh_state_facts.erase_through. Asks that no trace of the entries up to `index`
+   * stay on the disk. The journal appends to a new file from now on, and deletes the older files
+   * instead of reusing them once truncate_before has released their entries. *erased is the highest
+   * `index` for which that is complete and durable. Repeat the call until it reaches `index`, also
+   * after a restart. May block. [any] */
+  int32_t (*erase_through)(void* self, uint64_t handle, uint64_t index, uint64_t* erased,
+                           kvh_error* error) KVH_NOEXCEPT;
 } kvh_journal;
 
 #ifdef __cplusplus

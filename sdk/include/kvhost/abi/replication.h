@@ -82,6 +82,13 @@ typedef struct kvh_state_facts {
 
   /* Since ABI 1.4: KVH_STATE_…. The caller sets it to 0, which an older host leaves. */
   uint64_t conditions;
+
+  /* Since ABI 1.5. The caller sets it to 0, which an older host leaves. The entries up to this index
+   * are in plain text or have an old encryption key, and it is at most durable(). Until no file has
+   * a trace of them, cut the log up to durable() regardless of any retention, and delete files
+   * instead of reusing them. The host keeps advancing durable() meanwhile. Then confirm it in
+   * kvh_view.erased_through. Read this about once a second. */
+  uint64_t erase_through;
 } kvh_state_facts;
 
 /* The host has found a corrupt table. It clears this flag in install_commit, or when the table turns
@@ -299,6 +306,9 @@ typedef struct kvh_view {
    * that entry's term does; 0: unknown. The log with the highest one and then the highest last_index
    * has every committed entry of the others. */
   uint64_t last_term;
+  /* Since ABI 1.5. The highest kvh_state_facts.erase_through that the strategy has completed. Until
+   * it confirms that index, the node reports that it needs its old encryption keys. */
+  uint64_t erased_through;
 } kvh_view;
 typedef struct kvh_view_sink {
   void (*fn)(void* ctx, const kvh_view* view) KVH_NOEXCEPT;

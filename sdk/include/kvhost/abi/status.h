@@ -57,7 +57,8 @@
   X(36, CONNECTION_FAILED,   "connection-failed",   1, 503, "ERR",        2,  1, "The node could not be reached; nothing was sent.", "Check that the node is running and that its address is correct.") \
   X(37, PROTOCOL_ERROR,      "protocol-error",      0, 400, "ERR",        1,  1, "The data received does not follow the protocol.", "Check the port, and that the client and the server use the same protocol and version.") \
   X(38, INTERNAL,            "internal",            0, 500, "ERR",        1, 70, "An internal error occurred in kvhost.", "Report this as a bug and include the node's log.") \
-  X(39, WRONG_SHARD,         "wrong-shard",         1, 503, "CLUSTERDOWN", 7, 1, "This node's shard does not serve the key; nothing was executed.", "Send the request to the address that the error message names. If it names none, retry after a pause.")
+  X(39, WRONG_SHARD,         "wrong-shard",         1, 503, "CLUSTERDOWN", 7, 1, "This node's shard does not serve the key; nothing was executed.", "Send the request to the address that the error message names. If it names none, retry after a pause.") \
+  X(40, ENCRYPTION_KEY_MISSING, "encryption-key-missing", 0, 500, "ERR",  1, 78, "Stored data is encrypted with a key that was not supplied. The data is intact.", "Add the key with the id that the error message names to the provider in [encryption], and reload or start the node. Offline commands take the provider from --config.")
 /* clang-format on */
 
 enum {

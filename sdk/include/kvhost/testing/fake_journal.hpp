@@ -213,6 +213,14 @@ inline FakeJournal::FakeJournal() {
     *disk_bytes = 0;
     return KVH_OK;
   };
+  table_.erase_through = [](void* self, uint64_t handle, uint64_t index, uint64_t* erased,
+                            kvh_error*) noexcept -> int32_t {
+    const std::lock_guard lock(of(self).mutex_);
+    const Book* const book = of(self).book(handle);
+    if (book == nullptr) return KVH_INVALID_ARGUMENT;
+    *erased = book->entries.empty() || book->entries.front().index > index ? index : 0;
+    return KVH_OK;
+  };
   table_.put_meta = [](void* self, uint64_t handle, kvh_bytes name, kvh_bytes value,
                        kvh_error*) noexcept -> int32_t {
     const std::lock_guard lock(of(self).mutex_);

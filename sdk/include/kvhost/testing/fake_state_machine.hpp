@@ -64,6 +64,11 @@ class FakeStateMachine {
     const std::lock_guard lock(mutex_);
     conditions_ = conditions;
   }
+  // Asks the strategy to erase its entries up to `index`; see kvh_state_facts.erase_through.
+  void set_erase_through(uint64_t index) {
+    const std::lock_guard lock(mutex_);
+    erase_through_ = index;
+  }
   // From now on, peer_report records the reports of these nodes, but fails with KVH_CONFLICT.
   void reject_peers(std::vector<std::string> ids) {
     const std::lock_guard lock(mutex_);
@@ -120,6 +125,7 @@ class FakeStateMachine {
   uint64_t installs_ = 0;
   uint64_t feature_level_ = 1;
   uint64_t conditions_ = 0;
+  uint64_t erase_through_ = 0;
   std::vector<std::string> rejected_;
   std::optional<std::vector<std::string>> members_;
   std::string report_;
@@ -236,6 +242,9 @@ inline void FakeStateMachine::fill_member_slots() {
     out->base_members = mine.base_ids_.data();
     out->base_member_count = mine.base_ids_.size();
     if (KVH_COVERS(out, kvh_state_facts, conditions)) out->conditions = mine.locked(mine.conditions_);
+    if (KVH_COVERS(out, kvh_state_facts, erase_through)) {
+      out->erase_through = mine.locked(mine.erase_through_);
+    }
   };
   table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
     detail::swallowed([&] { detail::send(sink, of(self).locked(of(self).report_)); });
