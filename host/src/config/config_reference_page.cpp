@@ -159,6 +159,10 @@ std::string config_as_json(const NodeSettings& settings,
   root["replication"] = json::object{{"plugin", settings.replication.plugin}};
   root["metrics"] =
       json::object{{"plugin", settings.exporters.empty() ? "none" : settings.exporters[0].plugin}};
+  if (settings.key_provider) {
+    root[kEncryptionSection] = json::object{{"plugin", settings.key_provider->plugin},
+                                            {"enabled", settings.is_encryption_enabled()}};
+  }
   json::array exporters;
   json::array transports;
   for (const auto& component : components) {

@@ -53,14 +53,14 @@ void append_option(std::string& page, const OptionSchema& option, const OptionVa
 }
 
 void append_component(std::string& page, const ComponentSection& section,
-                      const ComponentPage& component) {
+                      const ComponentPage& component, const OptionValues* own_values = nullptr) {
   const std::string header =
       section.repeated ? "[[" + section.name + "]]" : "[" + section.name + "]";
   append_comment(page, component.doc);
   page += header + "\nplugin = " + toml_string(component.name) + "\n";
   // The page of one plugin (without values) tells of nothing but its own options.
   if (component.values != nullptr) {
-    for (const auto& option : section.own_options) append_option(page, option, nullptr);
+    for (const auto& option : section.own_options) append_option(page, option, own_values);
   }
   if (component.options->empty()) return;
   page += "[" + section.name + ".options]\n";
@@ -93,13 +93,17 @@ std::string default_config_page(const NodeSettings& settings,
     }
   }
   for (const auto& section : component_sections()) {
+    // Releases before 0.6.0 reject this section, and must be able to read the default file.
+    const bool is_encryption = section.name == kEncryptionSection;
+    if (is_encryption && !settings.key_provider) continue;
     page += "\n";
     append_comment(page, section.doc);
     bool any = false;
     for (const auto& component : components) {
       if (component.section != section.name) continue;
       if (any) page += "\n";
-      append_component(page, section, component);
+      append_component(page, section, component,
+                       is_encryption ? &settings.sections.at(section.name) : nullptr);
       any = true;
     }
     if (!any && section.name == kAuthenticatorSection) {

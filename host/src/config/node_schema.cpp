@@ -7,6 +7,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -152,6 +153,12 @@ constexpr auto kCompactionOptions =
                         .doc("allow the compaction policy to delete the oldest live data to stay "
                              "within a size limit, such as the time-window policy's max_size"));
 
+constexpr auto kEncryptionOptions = kvhost::options(
+    kvhost::boolean("enabled", true)
+        .reloadable()
+        .doc("whether the node encrypts what it writes. If false, it writes plain text, and uses "
+             "the keys only to read"));
+
 template <std::size_t N>
 Schema make_schema(const char* name, const OptionList<N>& options) {
   // The rows are copied below; the table itself need not stay.
@@ -241,6 +248,10 @@ const std::vector<ComponentSection>& component_sections() {
        true,
        false,
        {}},
+      {kEncryptionSection,
+       "The provider of the keys for encryption at rest. Without this section, the node stores "
+       "plain text. SIGHUP loads the keys again, and can add, change or remove the section.",
+       KVH_KIND_KEYS, false, false, make_schema(kEncryptionSection, kEncryptionOptions)},
   };
   return *kSections;
 }

@@ -35,6 +35,7 @@ const std::vector<ComponentSection>& component_sections();
 const ComponentSection& component_section(std::string_view name);
 
 inline constexpr const char* kAuthenticatorSection = "security.authenticator";
+inline constexpr const char* kEncryptionSection = "encryption";
 
 // The host adds this option to every transport that does not declare one named "tls".
 const OptionSchema& transport_tls_option();

@@ -305,6 +305,7 @@ class SettingsReader {
     if (!component) return;
     if (section.name == "compaction") settings_.compaction = std::move(*component);
     if (section.name == "replication") settings_.replication = std::move(*component);
+    if (section.name == kEncryptionSection) settings_.key_provider = std::move(*component);
     if (section.name == "metrics") settings_.exporters.push_back(std::move(*component));
   }
 
@@ -359,8 +360,9 @@ class SettingsReader {
         complain(
             member.place,
             component.section + " " + member.key +
-                ": unknown key. Known keys are plugin and options; the plugin's options go in [" +
-                section.name + ".options].");
+                ": unknown key. Known keys are plugin" +
+                (section.name == kEncryptionSection ? ", enabled" : "") +
+                " and options; the plugin's options go in [" + section.name + ".options].");
       }
     }
     if (component.plugin.empty()) {
@@ -375,7 +377,11 @@ class SettingsReader {
 
   void check_none(const ComponentSection& section, const ComponentSettings& component) {
     if (!component.is_none()) return;
-    if (!section.may_be_none) {
+    if (section.name == kEncryptionSection) {
+      complain(component.place,
+               "[encryption] plugin: \"none\" is not allowed here. To turn encryption off, keep "
+               "the provider and set enabled = false.");
+    } else if (!section.may_be_none) {
       complain(component.place,
                component.section +
                    " plugin: \"none\" is not allowed here; expected the name of a component.");
@@ -405,6 +411,16 @@ ValueContext NodeSettings::context_of(const ComponentSettings& component) const 
   std::erase_if(name, [](char c) { return c == '[' || c == ']'; });
   return {"[" + name + ".options] (\"" + component.plugin + "\")", base_directory,
           command_line_directory};
+}
+
+bool NodeSettings::is_encryption_enabled() const {
+  return key_provider && sections.at(kEncryptionSection).boolean("enabled");
+}
+
+void NodeSettings::copy_encryption_from(const NodeSettings& other) {
+  key_provider = other.key_provider;
+  sections.erase(kEncryptionSection);
+  if (key_provider) sections.emplace(kEncryptionSection, other.sections.at(kEncryptionSection));
 }
 
 std::optional<NodeSettings> read_node_settings(const ConfigRequest& request,

@@ -62,6 +62,7 @@ struct NodeSettings {
   std::vector<ComponentSettings> services;
   std::vector<ComponentSettings> filters;
   std::vector<ComponentSettings> authenticators;
+  std::optional<ComponentSettings> key_provider;  // [encryption]
 
   // The host's own sections by name ("node", "engine", "security"), for reload and `info config`.
   std::map<std::string, OptionValues, std::less<>> sections;
@@ -70,6 +71,10 @@ struct NodeSettings {
 
   // What the options of `component` are validated with.
   ValueContext context_of(const ComponentSettings& component) const;
+  // Whether there is a section [encryption] that does not say enabled = false.
+  bool is_encryption_enabled() const;
+  // Replaces the whole section [encryption] with that of `other`, which may have none.
+  void copy_encryption_from(const NodeSettings& other);
 };
 
 // Where a configuration comes from; kept, so that SIGHUP can read it again.

@@ -21,7 +21,8 @@ std::vector<std::string> split_at_dots(std::string_view key) {
 }
 
 bool is_component_section(std::string_view section) {
-  return section == "compaction" || section == "replication" || section == "metrics";
+  return section == "compaction" || section == "replication" || section == "metrics" ||
+         section == kEncryptionSection;
 }
 
 // A component's keys are `plugin`, `options` and a few of the host's; any other is short for one of

@@ -6,6 +6,7 @@
 #include "config/node_schema.hpp"
 #include "diagnosis/released_strategies.hpp"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -29,6 +30,7 @@ ComponentsOwner::ComponentsOwner(NodeContext& context, NodeParts& parts, Storage
       base_directory_(context.settings.base_directory),
       plan_(std::move(parts.plan)),
       registry_(std::move(parts.registry)),
+      key_provider_(plan_.key_provider),
       hangs_(context.settings.sections.at("node").duration("hang_timeout")),
       factory_(context.settings, context.services, context.store, storage.journals().table(),
                context.node_log),
@@ -45,11 +47,13 @@ Status ComponentsOwner::create(Diagnostics& diagnostics, bool may_be_other_user)
           {}, part.error().message() + "; the node cannot start unless its own user has the right");
     }
     if (first) first = part.status();
-    if (!part) return;
+    // A key provider is created here only to validate its options.
+    if (!part || (*part)->is(KVH_KIND_KEYS)) return;
     if ((*part)->is(KVH_KIND_REPLICATION)) return membership_.adopt(std::move(*part));
     unstarted_.push_back(std::move(*part));
   };
   access_.load(plan_, diagnostics);
+  if (plan_.key_provider) create_one(*plan_.key_provider);
   if (plan_.compaction) create_one(*plan_.compaction);
   if (plan_.replication) create_one(*plan_.replication);
   std::ranges::for_each(plan_.transports, create_one);
@@ -169,6 +173,8 @@ PartChanges ComponentsOwner::begin_changes(const NodeSettings& settings) {
 }
 
 void ComponentsOwner::commit(PartChanges& changes) {
+  Diagnostics ignored;  // A reload has reported them, and the pages can do without a plan.
+  key_provider_ = plan_key_provider(context_.settings, registry_, ignored);
   KVHOST_INVARIANT(state_ == State::kServing, "only a running node can be reloaded");
   changes.commit();
   chain_filters();
@@ -268,17 +274,21 @@ Result<std::string> ComponentsOwner::call_service(std::string_view path,
 void ComponentsOwner::publish_pages() {
   std::vector<ComponentPage> pages;
   std::vector<LoadedComponent> components;
-  const auto add = [&](const std::string& section, const ComponentInstance& instance) {
-    const LoadedComponent& component = instance.component();
-    pages.push_back({section, component.name, component.plugin_id, component.doc,
-                     &component.options, &instance.values()});
+  const auto add_page = [&](const std::string& section, const LoadedComponent& component,
+                            const OptionValues& values) {
+    pages.push_back(
+        {section, component.name, component.plugin_id, component.doc, &component.options, &values});
     components.push_back(component);
+  };
+  const auto add = [&](const std::string& section, const ComponentInstance& instance) {
+    add_page(section, instance.component(), instance.values());
   };
   for (const Part* const part : parts()) add(part->plan.section, *part->instance);
   if (const Part* const part = membership_.strategy()) add(part->plan.section, *part->instance);
   for (const auto* instance : access_.loader().authenticators()) {
     add(kAuthenticatorSection, *instance);
   }
+  if (key_provider_) add_page(kEncryptionSection, key_provider_->component, key_provider_->values);
   std::string config = config_as_json(context_.settings, pages);
   const detail::MutexLock lock(mutex_);
   shown_registry_ = registry_;

@@ -102,6 +102,8 @@ class ComponentsOwner final : public ComponentsView, private MetricsSource {
 
   const NodePlan plan_;
   PluginRegistry registry_;
+  // Only for the pages: a provider has an instance only while it loads its keys.
+  std::optional<PlannedComponent> key_provider_;
   HangWatch hangs_;
   PartFactory factory_;
   std::vector<std::unique_ptr<Part>> unstarted_;

@@ -9,6 +9,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
@@ -112,6 +113,13 @@ std::vector<PlannedComponent> plan_components(const NodeSettings& settings,
   return all;
 }
 
+std::optional<PlannedComponent> plan_key_provider(const NodeSettings& settings,
+                                                  PluginRegistry& registry,
+                                                  Diagnostics& diagnostics) {
+  if (!settings.key_provider || settings.key_provider->is_none()) return std::nullopt;
+  return plan_component(settings, *settings.key_provider, registry, diagnostics);
+}
+
 std::vector<ComponentPage> NodePlan::pages() const {
   std::vector<ComponentPage> pages;
   if (compaction) pages.push_back(page_of(*compaction));
@@ -122,6 +130,7 @@ std::vector<ComponentPage> NodePlan::pages() const {
   for (const auto& service : services) pages.push_back(page_of(service));
   for (const auto& filter : filters) pages.push_back(page_of(filter));
   for (const auto& authenticator : authenticators) pages.push_back(page_of(authenticator));
+  if (key_provider) pages.push_back(page_of(*key_provider));
   return pages;
 }
 
@@ -184,6 +193,7 @@ NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
   plan.services = plan_components(settings, settings.services, registry, diagnostics);
   plan.filters = plan_components(settings, settings.filters, registry, diagnostics);
   plan.authenticators = plan_components(settings, settings.authenticators, registry, diagnostics);
+  plan.key_provider = plan_key_provider(settings, registry, diagnostics);
   check_distinct_services(plan, diagnostics);
   check_distinct_addresses(plan, diagnostics);
   return plan;
@@ -207,6 +217,7 @@ void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, N
       }
       if (component.kind == KVH_KIND_SERVICE) names.emplace_back("[[service]]", component.name);
       if (component.kind == KVH_KIND_FILTER) names.emplace_back("[[filter]]", component.name);
+      if (component.kind == KVH_KIND_KEYS) names.emplace_back("[encryption]", component.name);
       if (component.kind == KVH_KIND_REPLICATION) {
         names.emplace_back("[replication]", component.name);
       }

@@ -44,8 +44,8 @@ struct NodePlan {
   std::vector<PlannedComponent> services;
   std::vector<PlannedComponent> filters;
   std::vector<PlannedComponent> authenticators;
-  // Policies, strategies, services, filters and authenticators that could be chosen instead; for
-  // the reference page alone.
+  std::optional<PlannedComponent> key_provider;
+  // The components that could be chosen instead; for the reference page alone.
   std::vector<PlannedComponent> alternatives;
 
   std::vector<ComponentPage> pages() const;
@@ -59,6 +59,11 @@ NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
 std::vector<PlannedComponent> plan_components(const NodeSettings& settings,
                                               const std::vector<ComponentSettings>& components,
                                               PluginRegistry& registry, Diagnostics& diagnostics);
+
+// Returns nothing without a section [encryption], or after adding to the diagnostics.
+std::optional<PlannedComponent> plan_key_provider(const NodeSettings& settings,
+                                                  PluginRegistry& registry,
+                                                  Diagnostics& diagnostics);
 
 // Whether a strategy's options turn TLS on between peers.
 bool has_peer_tls(const OptionValues& options);

@@ -112,6 +112,7 @@ NodeSettings Reloader::plan_reload(const NodeSettings& fresh, PartChanges& chang
   next.exporters = fresh.exporters;
   next.services = fresh.services;
   next.filters = fresh.filters;
+  next.copy_encryption_from(fresh);
 
   if (fresh.replication.plugin != settings_.replication.plugin) {
     changes.needs_restart.emplace_back(

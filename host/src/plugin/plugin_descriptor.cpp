@@ -7,6 +7,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -74,6 +75,9 @@ Status check_table(const LoadedComponent& component) {
   } else if (component.kind == KVH_KIND_FILTER) {
     const auto* table = static_cast<const kvh_filter*>(component.table);
     if (!KVH_HAS(table, kvh_filter, check_write)) return missing("check_write");
+  } else if (component.kind == KVH_KIND_KEYS) {
+    const auto* table = static_cast<const kvh_keys*>(component.table);
+    if (!KVH_HAS(table, kvh_keys, load)) return missing("load");
   } else if (component.kind == KVH_KIND_EXPORTER) {
     const auto* table = static_cast<const kvh_exporter*>(component.table);
     if (!KVH_HAS(table, kvh_exporter, attach)) return missing("attach");

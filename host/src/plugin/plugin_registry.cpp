@@ -8,6 +8,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -80,6 +81,7 @@ std::string kind_text(std::string_view kind) {
   if (kind == KVH_KIND_EXPORTER) return "a metrics exporter";
   if (kind == KVH_KIND_SERVICE) return "a service";
   if (kind == KVH_KIND_FILTER) return "a filter";
+  if (kind == KVH_KIND_KEYS) return "a key provider";
   return "a component of kind " + std::string(kind);
 }
 
