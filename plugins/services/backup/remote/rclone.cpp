@@ -105,8 +105,11 @@ Result<std::string> Rclone::run_with(const Variables& variables, const std::stri
     environment.push_back(std::string(name).append("=").append(value));
   }
   arguments.insert(arguments.begin(), program_);
-  KVHOST_TRY_ASSIGN(ChildResult child,
-                    run_child(std::move(arguments), std::move(environment), is_cancelled_, sink));
+  auto ran = run_child(std::move(arguments), std::move(environment), is_cancelled_, sink);
+  if (ran.status().code() == StatusCode::CANCELLED) {
+    return Status(StatusCode::CANCELLED, "the transfer was cancelled");
+  }
+  KVHOST_TRY_ASSIGN(ChildResult child, std::move(ran));
   if (child.exit_code == 0) return std::move(child.out);
   const Status failure(StatusCode::IO_ERROR, "cannot " + action + ": rclone exited with code " +
                                                  std::to_string(child.exit_code) + ": " +

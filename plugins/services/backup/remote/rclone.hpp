@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "remote/child_process.hpp"
+#include "kvhost/child_process.hpp"
 #include "remote/rclone_environment.hpp"
 
 namespace kvhost::backup {
