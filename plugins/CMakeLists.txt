@@ -19,4 +19,4 @@ endforeach()
 # What scripts/run builds first: the plugins of the default node, of the README and of `kvctl init`.
 add_custom_target(kvhost_default_node)
 add_dependencies(kvhost_default_node kvhost kvctl transport-http transport-tcp transport-resp
-  metrics-prometheus auth-static leveled tiered lazy-leveled time-window)
+  metrics-prometheus auth-static key-file key-command leveled tiered lazy-leveled time-window)

@@ -1,6 +1,6 @@
 // One component of each kind, which makes the mistake that its option names. A test arms the
 // mistake by creating the file `trigger`, and ends a hang by removing it.
-#define KVHOST_PLUGIN_REQUIRES_MINOR 4
+#define KVHOST_PLUGIN_REQUIRES_MINOR 5
 #include <poll.h>
 #include <unistd.h>
 
@@ -8,9 +8,11 @@
 #include <atomic>
 #include <cstdlib>
 #include <mutex>
+#include <numeric>
 #include <stdexcept>
 #include <thread>
 
+#include "kvhost/base64.hpp"
 #include "kvhost/pipelined_connection.hpp"
 #include "kvhost/plugin.hpp"
 
@@ -151,6 +153,21 @@ class CarelessAuthenticator final : public Careless<CarelessAuthenticator, Authe
   }
 };
 
+// Its one call is synchronous, so "twice" repeats a key and "never" returns none.
+class CarelessKeys final : public Careless<CarelessKeys, KeyProvider> {
+ public:
+  using Careless::Careless;
+  Result<std::vector<std::string>> load() override {
+    mistake_.make();
+    if (mistake_.is("fails")) return Status(StatusCode::CONFIG_ERROR, "the service is down");
+    std::string key(KVH_ENCRYPTION_KEY_BYTES, '\0');
+    std::iota(key.begin(), key.end(), '\1');
+    std::vector<std::string> keys;
+    mistake_.complete([&] { keys.push_back(mistake_.is("encodes") ? encode_base64(key) : key); });
+    return keys;
+  }
+};
+
 class CarelessStrategy final : public Careless<CarelessStrategy, Replication> {
  public:
   using Careless::Careless;
@@ -275,5 +292,6 @@ KVHOST_PLUGIN("org.test.careless", "1.0.0",
               kvhost::service<kvhost::CarelessService>("careless-service"),
               kvhost::exporter<kvhost::CarelessExporter>("careless-exporter"),
               kvhost::authenticator<kvhost::CarelessAuthenticator>("careless-authenticator"),
+              kvhost::key_provider<kvhost::CarelessKeys>("careless-keys"),
               kvhost::replication<kvhost::CarelessStrategy>("careless-strategy"),
               kvhost::transport<kvhost::CarelessTransport>("careless-transport"));
