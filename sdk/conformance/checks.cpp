@@ -4,6 +4,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -98,6 +99,14 @@ const std::vector<Check>& all_checks() {
        KVH_KIND_AUTHENTICATOR, seconds(180), &check_wrong_credentials},
       {"logins-end", "every login has ended exactly once when stop returns", KVH_KIND_AUTHENTICATOR,
        seconds(120), &check_logins_end},
+      {"keys", "load returns distinct, random keys of 32 bytes that are not part of the plugin",
+       KVH_KIND_KEYS, seconds(60), &check_keys},
+      {"same-keys", "every instance returns the same keys in the same order, and leaks nothing",
+       KVH_KIND_KEYS, seconds(180), &check_same_keys},
+      {"secret-keys", "no key appears in a log line or an error", KVH_KIND_KEYS, seconds(180),
+       &check_secret_keys},
+      {"no-early-fetch", "create succeeds while the source of the keys is unavailable",
+       KVH_KIND_KEYS, seconds(120), &check_no_early_fetch},
       {"exposition", "exports every metric with the correct value in a well-formed format",
        KVH_KIND_EXPORTER, seconds(120), &check_exposition},
       {"exporter-stop", "does not read the metrics registry after stop", KVH_KIND_EXPORTER,

@@ -36,6 +36,12 @@ void check_filter_threads(const Subject&, Report&);
 void check_wrong_credentials(const Subject&, Report&);
 void check_logins_end(const Subject&, Report&);
 
+// Key providers.
+void check_keys(const Subject&, Report&);
+void check_same_keys(const Subject&, Report&);
+void check_secret_keys(const Subject&, Report&);
+void check_no_early_fetch(const Subject&, Report&);
+
 // Exporters.
 void check_exposition(const Subject&, Report&);
 void check_exporter_stop(const Subject&, Report&);

@@ -9,6 +9,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/filter.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -55,6 +56,9 @@ void check_kind_table(const kvh_component& row, Report& report) {
   } else if (kind == KVH_KIND_FILTER) {
     const auto* table = static_cast<const kvh_filter*>(row.table);
     require(KVH_HAS(table, kvh_filter, check_write), "check_write");
+  } else if (kind == KVH_KIND_KEYS) {
+    const auto* table = static_cast<const kvh_keys*>(row.table);
+    require(KVH_HAS(table, kvh_keys, load), "load");
   } else if (kind == KVH_KIND_SERVICE) {
     const auto* table = static_cast<const kvh_service*>(row.table);
     require(KVH_COVERS(table, kvh_service, command_stride) &&

@@ -47,6 +47,12 @@ users = [{ user = "*", writes_per_second = 50 }]
 measure_interval = "10ms"
 ]])
   kvhost_validate_plugin(filter-quota --options ${CMAKE_CURRENT_BINARY_DIR}/quota.toml)
+  set(sample_key ${PROJECT_SOURCE_DIR}/kvctl/templates/keys/test/sample.key)
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/key-file.toml "path = \"${sample_key}\"\n")
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/key-command.toml "command = [\"cat\", \"${sample_key}\"]\n")
+  foreach(name key-file key-command)
+    kvhost_validate_plugin(${name} --options ${CMAKE_CURRENT_BINARY_DIR}/${name}.toml)
+  endforeach()
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/static.toml
     "file = \"${PROJECT_SOURCE_DIR}/tests/data/users/v1.toml\"\n")
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/jwt.toml
