@@ -20,11 +20,15 @@ function(kvctl_embed_template folder function output)
 endfunction()
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(templates)
-foreach(kind compaction transport replication metrics authenticator service filter)
+foreach(kind compaction transport replication metrics authenticator service filter keys)
   kvctl_embed_template(${CMAKE_CURRENT_SOURCE_DIR}/templates/${kind} ${kind}_template
     ${generated}/${kind}_template.cpp)
   list(APPEND templates ${generated}/${kind}_template.cpp)
 endforeach()
+# `kvctl init --kubernetes --encrypt` writes a copy of the manifests.
+kvctl_embed_template(${PROJECT_SOURCE_DIR}/deploy/kubernetes kubernetes_template
+  ${generated}/kubernetes_template.cpp)
+list(APPEND templates ${generated}/kubernetes_template.cpp)
 
 find_library(HIREDIS_LIBRARY hiredis REQUIRED)
 file(GLOB_RECURSE KVCTL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "init/commands.hpp"
+#include "init/init_encryption.hpp"
 #include "init/init_joiner.hpp"
 #include "init/init_kubernetes.hpp"
 #include "init/init_layout.hpp"
@@ -215,12 +216,12 @@ std::string form_commands(const Layout& layout) {
 }
 
 void print_next_steps(Invocation& call, const std::filesystem::path& directory,
-                      const Layout& layout) {
+                      const Layout& layout, const std::string& advice) {
   const std::vector<NewNode> nodes = layout.new_nodes();
   const bool is_secure = layout.is_secure;
   const auto path = [&](const std::string& name) { return shell_word(directory / name); };
   std::string text = "Wrote the files of " + count_text(nodes.size(), "node") + " to " +
-                     directory.string() + ".\n\n";
+                     directory.string() + "." + advice + "\n\n";
   const bool is_spread = call.has("hosts");
   text += !is_spread ? "Start:\n"
           : layout.is_packaged
@@ -340,11 +341,25 @@ Status init_kubernetes(Invocation& call, const std::filesystem::path& directory)
   KVHOST_TRY(check_is_new(call, directory));
   NewFiles files;
   KVHOST_TRY_ASSIGN(const SharedCredentials shared, create_credentials(files, layout));
-  KVHOST_TRY_ASSIGN(files["secret.yaml"], pod_secret(layout, space, shared.ca, shared.peer_ca,
-                                                     shared.users, kCertificateDays));
+  NewEncryption encryption;
+  if (call.has("encrypt")) {
+    KVHOST_TRY_ASSIGN(encryption, NewEncryption::create(kPodKeyPath));
+    files[kKeyFile] = encryption.keys;
+    files[kPodManifests] = pod_manifests(encryption.section);
+  }
+  KVHOST_TRY_ASSIGN(files["secret.yaml"],
+                    pod_secret(layout, space, shared.ca, shared.peer_ca, shared.users,
+                               encryption.keys, kCertificateDays));
   KVHOST_TRY(write_new_files(directory, files));
-  print_pod_steps(call, directory, space);
+  print_pod_steps(call, directory, space, encryption.advice);
   return {};
+}
+
+Result<NewEncryption> plan_encryption(const Invocation& call,
+                                      const std::filesystem::path& directory,
+                                      const Layout& layout) {
+  if (layout.existing == 0) return call.has("encrypt") ? NewEncryption::create() : NewEncryption();
+  return NewEncryption::inherit(directory / model_node(directory, layout).id, call.has("encrypt"));
 }
 
 Status run_init(Invocation& call) {
@@ -357,15 +372,18 @@ Status run_init(Invocation& call) {
   layout.awaits_form = call.has("await-form") && layout.is_replicated();
   std::error_code failure;
   if (layout.existing == 0) KVHOST_TRY(check_is_new(call, directory));
+  KVHOST_TRY_ASSIGN(const NewEncryption encryption, plan_encryption(call, directory, layout));
   NewFiles files;
   for (const NewNode& node : layout.new_nodes()) {
     if (exists(directory / node.id, failure)) {
       return {StatusCode::CONFLICT,
               (directory / node.id).string() + " exists; nothing was written"};
     }
-    KVHOST_TRY_ASSIGN(files[node.id + "/node.toml"], node.is_joiner
-                                                         ? joiner_file(call, directory, layout)
-                                                         : node_file(node, layout));
+    KVHOST_TRY_ASSIGN(const std::string config, node.is_joiner
+                                                    ? joiner_file(call, directory, layout)
+                                                    : node_file(node, layout));
+    files[node.id + "/node.toml"] = encryption.add_to(config);
+    if (!encryption.keys.empty()) files[node.id + "/" + kKeyFile] = encryption.keys;
   }
   if (layout.is_secure) {
     KVHOST_TRY_ASSIGN(const SharedCredentials shared,
@@ -376,7 +394,7 @@ Status run_init(Invocation& call) {
   }
   if (layout.is_replicated()) files[kLayoutFile] = layout.to_json();
   KVHOST_TRY(write_new_files(directory, files));
-  print_next_steps(call, directory, layout);
+  print_next_steps(call, directory, layout, encryption.advice);
   return {};
 }
 
@@ -404,6 +422,9 @@ std::vector<CommandSpec> init_commands() {
         {"await-form", "",
          "make the nodes wait for `kvctl cluster form`, so that their files need no edit "
          "afterwards"},
+        {"encrypt", "",
+         "encrypt the data at rest with a new key. Nodes that are added later get the existing "
+         "keys"},
         {"no-security", "", "write no certificates and users"},
         {"package", "", "use the directories of the Debian package's service for data and logs"},
         {"kubernetes", "NAMESPACE", "write the Secret for the Kubernetes manifests instead"}},

@@ -1,6 +1,11 @@
 #include "init/init_kubernetes.hpp"
 
+#include <algorithm>
+#include <sstream>
+
+#include "init/init_encryption.hpp"
 #include "kvhost/base64.hpp"
+#include "plugin/plugin_template.hpp"
 #include "private_file.hpp"
 #include "text.hpp"
 
@@ -52,6 +57,13 @@ Result<std::string> pod_entries(const NewNode& pod, const std::string& space,
          secret_entry(pod.id + "-peer.key", peer.key);
 }
 
+// The directory's own manifests, if it has them. The shipped ones would turn encryption off.
+std::string manifests_word(const std::filesystem::path& directory) {
+  std::error_code failure;
+  const std::filesystem::path own = directory / kPodManifests;
+  return exists(own, failure) ? shell_word(own) : kPodManifests;
+}
+
 }  // namespace
 
 Result<Layout> plan_pods(Invocation& call) {
@@ -73,15 +85,26 @@ Result<Layout> plan_pods(Invocation& call) {
 
 Result<std::string> pod_secret(const Layout& layout, const std::string& space,
                                const tls::KeyPair& ca, const tls::KeyPair& peer_ca,
-                               const std::string& users, int days) {
+                               const std::string& users, const std::string& keys, int days) {
   std::string text = secret_head(space) + secret_entry("ca.crt", ca.certificate) +
                      secret_entry("peer-ca.crt", peer_ca.certificate) +
                      secret_entry("users.toml", users);
+  if (!keys.empty()) text += secret_entry(kKeyFile, keys);
   for (const NewNode& pod : layout.nodes) {
     KVHOST_TRY_ASSIGN(const std::string entries, pod_entries(pod, space, ca, peer_ca, days));
     text += entries;
   }
   return text;
+}
+
+std::string pod_manifests(const std::string& section) {
+  std::string text(
+      std::ranges::find(kubernetes_template(), kPodManifests, &TemplateFile::path)->text);
+  std::string indented = "\n";
+  std::istringstream lines(section);
+  for (std::string line; std::getline(lines, line);) indented += "    " + line + "\n";
+  // node.toml is the last entry of its ConfigMap.
+  return text.insert(text.find("\n---\n", text.find("  node.toml: |")) + 1, indented);
 }
 
 Status add_pod(Invocation& call, const std::filesystem::path& directory, const std::string& space,
@@ -97,6 +120,13 @@ Status add_pod(Invocation& call, const std::filesystem::path& directory, const s
                 "\", so nothing was written. Pass the namespace and the files of the first "
                 "`kvctl init`"};
   }
+  if (call.has("encrypt") &&
+      text.find("\n  " + std::string(kKeyFile) + ": ") == std::string::npos) {
+    return {StatusCode::CONFLICT,
+            path + " has no entry \"" + kKeyFile +
+                "\", so nothing was written. A new pod needs the cluster's existing keys, so copy "
+                "that entry from the cluster's Secret"};
+  }
   int ordinal = kPods;
   while (text.find(" " + pod_at(ordinal).id + "-peer.key:") != std::string::npos) ++ordinal;
   const NewNode pod = pod_at(ordinal);
@@ -109,24 +139,27 @@ Status add_pod(Invocation& call, const std::filesystem::path& directory, const s
                  std::to_string(ordinal + 1) + ", and add " + pod.id +
                  " to the peers. Then start the pod:\n  kubectl "
                  "--namespace " +
-                 space + " apply -f " + shell_word(path) +
-                 " -f kvhost.yaml\n\n"
-                 "When it runs, add it:\n  kvctl cluster add " +
-                 pod.id + " --address " + address,
+                 space + " apply -f " + shell_word(path) + " -f " + manifests_word(directory) +
+                 "\n\nWhen it runs, add it:\n  kvctl cluster add " + pod.id + " --address " +
+                 address,
              {{"secret", path}, {"id", pod.id}, {"address", address}});
   return {};
 }
 
 void print_pod_steps(Invocation& call, const std::filesystem::path& directory,
-                     const std::string& space) {
+                     const std::string& space, const std::string& advice) {
   const auto path = [&](const char* name) { return shell_word(directory / name); };
   const std::string kubectl = "  kubectl --namespace " + space;
-  call.print("Wrote the Secret of 3 pods to " + directory.string() + ".\n\n" +
-                 "Set the image in kvhost.yaml, which is in deploy/kubernetes or "
-                 "/usr/share/kvhost/kubernetes. Then start:\n" +
-                 kubectl + " apply -f " + path("secret.yaml") + " -f kvhost.yaml\n\nConnect:\n" +
-                 kubectl + " port-forward service/kvhost 9090 &\n  kvctl --cacert " +
-                 path("ca.crt") + " --token-file " + path("root.token") +
+  const std::string manifests = manifests_word(directory);
+  const std::string origin = manifests == kPodManifests
+                                 ? "is in deploy/kubernetes or /usr/share/kvhost/kubernetes"
+                                 : "has the section [encryption]";
+  call.print("Wrote the Secret of 3 pods to " + directory.string() + "." + advice +
+                 "\n\nSet the image in " + manifests + ", which " + origin + ". Then start:\n" +
+                 kubectl + " apply -f " + path("secret.yaml") + " -f " + manifests +
+                 "\n\nConnect:\n" + kubectl +
+                 " port-forward service/kvhost 9090 &\n  kvctl --cacert " + path("ca.crt") +
+                 " --token-file " + path("root.token") +
                  " put greeting hello\n\nKeep secret.yaml, root.token and the .key files secret.",
              {{"secret", (directory / "secret.yaml").string()},
               {"cacert", (directory / "ca.crt").string()},

@@ -166,7 +166,8 @@ std::vector<CommandSpec> plugin_commands() {
        2,
        {},
        &run_plugin_new,
-       "KIND is compaction, transport, replication, metrics, authenticator, service or filter."},
+       "KIND is compaction, transport, replication, metrics, authenticator, service, filter or "
+       "keys."},
       {kGroup,
        "plugin reload",
        "[NAME]",

@@ -46,7 +46,7 @@ constexpr Template kTemplates[] = {
     {"compaction", &compaction_template},       {"transport", &transport_template},
     {"replication", &replication_template},     {"metrics", &metrics_template},
     {"authenticator", &authenticator_template}, {"service", &service_template},
-    {"filter", &filter_template}};
+    {"filter", &filter_template},               {"keys", &keys_template}};
 
 bool is_component_name(std::string_view name) {
   return !name.empty() && name.size() <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
@@ -100,8 +100,8 @@ Result<std::vector<ProjectFile>> new_plugin_project(std::string_view kind, std::
     return Status(
         StatusCode::INVALID_ARGUMENT,
         "unknown plugin kind \"" + std::string(kind) +
-            "\"; expected compaction, transport, replication, metrics, authenticator, service or "
-            "filter");
+            "\"; expected compaction, transport, replication, metrics, authenticator, service, "
+            "filter or keys");
   }
   if (!is_component_name(name)) {
     return Status(StatusCode::INVALID_ARGUMENT,

@@ -24,6 +24,9 @@ std::span<const TemplateFile> metrics_template();
 std::span<const TemplateFile> authenticator_template();
 std::span<const TemplateFile> filter_template();
 std::span<const TemplateFile> service_template();
+std::span<const TemplateFile> keys_template();
+// Made from deploy/kubernetes.
+std::span<const TemplateFile> kubernetes_template();
 
 struct ProjectFile {
   std::string path;

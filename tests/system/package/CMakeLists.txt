@@ -28,7 +28,7 @@ kvhost_add_package_test("the archive needs only glibc" archive.sh ${CMAKE_BINARY
 kvhost_add_package_test("a build names the plugins that it leaves out" left_out.sh ${PROJECT_SOURCE_DIR})
 kvhost_add_package_test("the first hour of docs/extending/PLUGINS.md" first_hour.sh
   ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/docs/extending/PLUGINS.md)
-foreach(kind transport replication metrics authenticator service filter)
+foreach(kind transport replication metrics authenticator service filter keys)
   kvhost_add_package_test("a new project of kind ${kind}" new_project.sh ${kind})
 endforeach()
 foreach(compiler "g++" "clang++" "clang++ -stdlib=libc++")

@@ -17,7 +17,7 @@ check -std=c++20 headers.cpp || fail "the installed headers do not compile"
 grep '\.h>' headers.cpp >headers.c
 check -x c -std=c11 headers.c || fail "the installed C headers do not compile"
 
-for kind in authenticator compaction filter metrics replication service transport; do
+for kind in authenticator compaction filter keys metrics replication service transport; do
   kvctl plugin new "$kind" "my-$kind" >/dev/null
   for file in "my-$kind"/{src,test}/*.cpp; do
     check -std=c++20 -I"my-$kind/src" "$file" || fail "$file does not compile"

@@ -55,6 +55,17 @@ samples=(--check samples --samples "$work/faulty/samples.toml")
 expect_of_project transport 's/if (entry.found) text/if (entry.found) std::abort(); &/' 'signal' "${samples[@]}"
 expect_of_project transport 's/"DELETED/"GONE/' 'got "GONE."; expected "DELETED."' "${samples[@]}"
 expect_of_project service 's/store_.close_session(call_.session);//' 'still has 1 session' --check service-stop
+echo "current = \"$work/faulty/test/sample.key\"" >"$work/keys.toml"
+keys=(--options "$work/keys.toml" --check)
+expect_of_project keys 's/return \*key;/return text;/' 'not their encoding' "${keys[@]}" keys
+expect_of_project keys 's/return \*key;/return std::string(32, 0);/' 'is not random' "${keys[@]}" keys
+expect_of_project keys 's/return \*key;/return std::string("a passphrase, with 32 CHARACTERS");/' \
+  'is a constant' "${keys[@]}" keys
+expect_of_project keys 's/return \*key;/{ static char n; return key->substr(1) + ++n; }/' \
+  'returned other keys' "${keys[@]}" same-keys
+expect_of_project keys 's/path + ": expected/text + ": expected/' 'contains a key' "${keys[@]}" secret-keys
+expect_of_project keys 's/return made;/KVHOST_TRY(made->load().status()); &/' \
+  'Fetch the keys in load' "${keys[@]}" no-early-fetch
 source=$3
 
 # Who ends kvctl ends the check that it runs: a plugin that hangs is not left behind.
