@@ -9,6 +9,7 @@
 #include "kvhost/abi/transport.h"
 #include "kvhost/abi/filter.h"
 #include "kvhost/abi/journal.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
@@ -569,3 +570,9 @@ FROZEN(kvh_state_machine, log_opened, 216);
 FROZEN(kvh_state_machine, peer_answer, 224);
 FROZEN(kvh_state_machine, may_rebuild_from, 232);
 FROZEN(kvh_view, last_term, 184);
+FROZEN(kvh_view, erased_through, 192);
+FROZEN(kvh_state_facts, erase_through, 72);
+FROZEN(kvh_journal, erase_through, 88);
+FROZEN(kvh_keys, size, 0);
+FROZEN(kvh_keys, reserved, 4);
+FROZEN(kvh_keys, load, 8);

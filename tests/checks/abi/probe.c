@@ -4,6 +4,7 @@
 #include "kvhost/abi/host.h"
 #include "kvhost/abi/filter.h"
 #include "kvhost/abi/journal.h"
+#include "kvhost/abi/keys.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/net.h"
 #include "kvhost/abi/plugin.h"
@@ -54,6 +55,7 @@ PROBE(kvh_exporter)
 PROBE(kvh_authenticator)
 PROBE(kvh_service)
 PROBE(kvh_filter)
+PROBE(kvh_keys)
 PROBE(kvh_shard)
 PROBE(kvh_registry)
 PROBE(kvh_family)
