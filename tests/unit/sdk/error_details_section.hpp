@@ -31,6 +31,8 @@ inline constexpr const char* kErrorDetailsSection =
     "` | With the reason `filtered`: the name of the filter. |\n"
     "| `" KVH_DETAIL_RETRY_AFTER_MS
     "` | With `overloaded`: the milliseconds after which a filter's limit admits the request. |\n"
+    "| `" KVH_DETAIL_KEY_ID
+    "` | With `encryption-key-missing`: the key's id, as 16 hex digits. |\n"
     "| `" KVH_DETAIL_SLOT "`, `" KVH_DETAIL_SHARD
     "` | With `wrong-shard`: the key's slot, and "
     "the shard that owns it. |\n"
