@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from etcd_api import ETCD, EtcdFieldTest
-from nodes import BUILD, PATIENCE_S, wait_until
+from nodes import BUILD, PATIENCE_S, kvctl, wait_until
 from secure import Client, Redis, RedisError, SecureFieldTest, bearer, token
 
 PORT = 17070
@@ -31,6 +31,8 @@ class MistakeFieldTest(SecureFieldTest):
         section = {"plugin": f"careless-{kind}", "options": options}
         if kind in ("policy", "strategy"):
             node.config["compaction" if kind == "policy" else "replication"] = section
+        elif kind == "keys":
+            node.config["encryption"] = section
         elif kind == "exporter":
             del node.config["metrics.options.listen"]
             node.config["metrics"] = section
@@ -289,3 +291,57 @@ class Crashes(MistakeFieldTest):
                     for file, offset in re.findall(r"  at (\S+)\+(0x\w+) ", node.log())]
                 self.assertRegex(functions[0], r"make.*\n.*careless.cpp:\d+")
                 node.wait_for_log_match(r"  at /\S+/bin/kvhost\+0x")
+
+
+class KeyProvider(MistakeFieldTest):
+    """A provider is called only at startup and at a reload."""
+
+    def expect_rejection(self, mistake, text):
+        node = self.careless("keys", mistake)
+        node.put("before")
+        node.trigger.touch()
+        self.assertFalse(self.reload(node))
+        self.expect_line(node, f"careless-keys .*{text}")
+        node.put("during")
+        node.stop()
+        self.assertEqual(node.start().exit_code(), 70)
+        node.trigger.unlink()
+        node.start().wait_ready().put("after")
+
+    def arm_and_reload(self, mistake):
+        node = self.careless("keys", mistake)
+        node.trigger.touch()
+        node.process.send_signal(signal.SIGHUP)
+        return node
+
+    def test_throws(self):
+        self.expect_rejection("throws", "threw an exception: as requested")
+
+    def test_returns_no_key(self):
+        self.expect_rejection("never", "load returned no key")
+
+    def test_returns_an_encoded_key(self):
+        self.expect_rejection("encodes", "key 1 has 44 bytes; .* not their encoding")
+
+    def test_hangs(self):
+        node = self.arm_and_reload("hangs")
+        self.expect_line(node, r"careless-keys \(org.test.careless\) has not returned from load")
+        wait_until(lambda: "has not returned from load" in self.doctor(node).stdout,
+                   "doctor names the call")
+        self.assertTrue(node.is_ready())
+        self.expect_service(node)
+
+    def test_crashes(self):
+        node = self.arm_and_reload("crashes")
+        self.assertEqual(node.exit_code(), -signal.SIGSEGV)
+        self.expect_line(node, "the node crashed in the plugin org.test.careless")
+        self.assertRegex(node.log(), FRAME)
+
+    def test_returns_a_key_twice(self):
+        options = self.folder / "options.toml"
+        options.write_text(f'mistake = "twice"\ntrigger = "{options}"\n')
+        done = kvctl("plugin", "validate", BUILD / "tests/plugins/careless/careless.so",
+                     "--component", "careless-keys", "--check", "keys", "--options", options,
+                     check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("key 2 repeats an earlier key", done.stdout)
