@@ -80,7 +80,7 @@ TEST_CASE("key loader: every failed load is a PLUGIN_ERROR with the provider and
 
 TEST_CASE("key loader: checking the configuration does not load the keys") {
   const KeyedNode node;
-  CHECK(host::check_config_file(node.config(kKeyFileSection)) == std::vector<std::string>());
+  CHECK(host::check_config_file(node.config(kKeyFileSection)).empty());
   const Status status = node.load(kKeyFileSection).status();
   CHECK(status.code() == StatusCode::PLUGIN_ERROR);
   CHECK_THAT(status.message(), Contains("key-file") && Contains(node.path() + "/keys"));

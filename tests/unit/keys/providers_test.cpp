@@ -87,7 +87,7 @@ TEST_CASE("key-file: it warns only if every user can read the file") {
 
 TEST_CASE("key-file: a file in the data directory is refused, also through links") {
   const KeyFolder folder;
-  const std::string root = folder.path();
+  const std::string& root = folder.path();
   folder.write("data/sub/keys", kNewLine);
   folder.write("data-keys", kNewLine);
   fs::create_symlink("data/sub/keys", root + "/file-link");
