@@ -40,6 +40,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring ${PROJECT_SOURCE_DIR}/
   DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
 install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 install(EXPORT kvhost-engine-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
+install(EXPORT kvhost-encryption-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/kvhost-config.cmake.in
   ${PROJECT_BINARY_DIR}/kvhost-config.cmake INSTALL_DESTINATION ${package_dir}
   NO_SET_AND_CHECK_MACRO NO_CHECK_REQUIRED_COMPONENTS_MACRO)

@@ -27,6 +27,22 @@ if(NOT KVHOST_CORE_ONLY)
   install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)
 endif()
 
+# Only this optional library needs OpenSSL. It defines add_key().
+find_package(OpenSSL 3 QUIET COMPONENTS Crypto)
+if(TARGET OpenSSL::Crypto)
+  add_library(kvhost_encryption STATIC encryption/aes_ctr.cpp)
+  add_library(kvhost::encryption ALIAS kvhost_encryption)
+  kvhost_optimize(kvhost_encryption RELEASE -O3)
+  set_target_properties(kvhost_encryption PROPERTIES EXPORT_NAME encryption)
+  target_include_directories(kvhost_encryption PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
+  target_link_libraries(kvhost_encryption PUBLIC kvhost_core
+    PRIVATE OpenSSL::Crypto $<BUILD_INTERFACE:kvhost_warnings>)
+  if(NOT KVHOST_CORE_ONLY)
+    install(TARGETS kvhost_encryption EXPORT kvhost-encryption-targets
+      ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
+  endif()
+endif()
+
 include(CheckCXXSymbolExists)
 set(CMAKE_REQUIRED_LIBRARIES PkgConfig::KVHOST_XXHASH)
 check_cxx_symbol_exists(XXH3_64bits_withSeed_dispatch xxh_x86dispatch.h KVHOST_XXHASH_DISPATCHES)

@@ -27,7 +27,7 @@ target_include_directories(kvhost_host
   PUBLIC include
   PRIVATE src ${TOMLPLUSPLUS_INCLUDE_DIR})
 target_link_libraries(kvhost_host
-  PUBLIC kvhost::core kvhost::sdk kvhost::store kvhost::net kvhost::tls kvhost::support
+  PUBLIC kvhost::core kvhost::encryption kvhost::sdk kvhost::store kvhost::net kvhost::tls kvhost::support
     kvhost::security kvhost::datadir kvhost::health
   PRIVATE kvhost_warnings kvhost_commit Boost::filesystem Boost::program_options Boost::json
     spdlog::spdlog Threads::Threads ${CMAKE_DL_LIBS})

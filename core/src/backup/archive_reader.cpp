@@ -104,7 +104,9 @@ class LegReader {
       return true;
     };
     const uint64_t before = reached_;
-    KVHOST_TRY(read_archived_file(files_, archive_, rest, merge, damage_));
+    const Status read = read_archived_file(files_, archive_, rest, merge, damage_);
+    // A file that ends at the base is only compared with it, and may have a key from before it.
+    if (read.code() != StatusCode::ENCRYPTION_KEY_MISSING || file.last > base_) KVHOST_TRY(read);
     if (reached_ != before) source_ = file.path;
     return {};
   }
@@ -255,6 +257,9 @@ Status read_archived_file(FileSystem& files, const Archive& archive,
         wants_more = take(batch);
         return wants_more.value_or(false);
       });
+  if (read.code() == StatusCode::ENCRYPTION_KEY_MISSING) {
+    return path == file.path ? read : read.with_context(file.path);
+  }
   if (!read) {
     damage.push_back(
         {file.path, (path == file.path ? read : read.with_context(file.path)).message()});

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "backup/checked_copy.hpp"
+#include "encryption/stored_keys.hpp"
 #include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -326,6 +327,7 @@ Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch
   const auto restore = [&]() -> Status {
     KVHOST_TRY(make_folders(files, partial));
     KVHOST_TRY(gather(partial));
+    KVHOST_TRY(check_all_keys(files, partial).status());
     KVHOST_TRY_ASSIGN(const uint64_t seen, step ? step(partial) : info.last_sequence);
     KVHOST_TRY(advance_stored_sequence(files, partial, seen, system_clock().wall_ms(), jump));
     KVHOST_TRY(sync_folders(files, partial));
@@ -367,6 +369,7 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir, const RestoreStep& step,
                                   uint64_t jump) {
   KVHOST_TRY_ASSIGN(BackupInfo info, read_info(files, backup));
+  KVHOST_TRY(check_all_keys(files, backup).status());
   const auto copy = [&](const std::string& partial) -> Status {
     for (const BackupFile& file : info.files) {
       const std::string from = backup + "/" + file.name;
@@ -419,8 +422,10 @@ Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFet
         KVHOST_TRY(make_folders(files, partial));
         KVHOST_TRY(fetch_and_compare(files, info, fetch, partial));
         KVHOST_TRY(sync_folders(files, partial));
-        KVHOST_TRY_ASSIGN(const VerifyReport copy, verify_database(files, partial));
-        if (!copy.is_whole()) return damaged(copy, "the received data is corrupt");
+        const Result<VerifyReport> copy = verify_database(files, partial);
+        // The sender has verified the content, so without its keys the checksums suffice.
+        if (copy.status().code() != StatusCode::ENCRYPTION_KEY_MISSING) KVHOST_TRY(copy.status());
+        if (copy && !copy->is_whole()) return damaged(*copy, "the received data is corrupt");
         return write_file_atomically(files, partial, std::string(kInfoName),
                                      encode_backup_info(info));
       });

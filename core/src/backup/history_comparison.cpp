@@ -136,7 +136,7 @@ RecoveryPlan::Leg leg_before(const Archive& archive, const ArchivedBackup& backu
   return leg_between(archive, backup.incarnation, after, backup.version);
 }
 
-// Returns 0 if the file is corrupt, because it then proves nothing.
+// Returns 0 if the file is corrupt or its key is missing, because it then proves nothing.
 Result<SequenceNumber> difference_in_file(FileSystem& files, const Archive& archive,
                                           const ArchivedFile& file, uint64_t version,
                                           const BackupRecords& records) {
@@ -148,7 +148,9 @@ Result<SequenceNumber> difference_in_file(FileSystem& files, const Archive& arch
     return reached < version;
   };
   std::vector<Damage> damage;
-  KVHOST_TRY(read_archived_file(files, archive, {&file, 1}, add, damage));
+  const Status read = read_archived_file(files, archive, {&file, 1}, add, damage);
+  if (read.code() == StatusCode::ENCRYPTION_KEY_MISSING) return SequenceNumber{0};
+  KVHOST_TRY(read);
   if (!damage.empty()) return SequenceNumber{0};
   return reached == version ? writes.difference_from(files, records) : version;
 }
@@ -162,8 +164,10 @@ Result<SequenceNumber> difference_in_leg(FileSystem& files, const Archive& archi
   const Status read = read_planned_batches(files, archive, plan, UINT64_MAX,
                                            [&](auto batch) { return writes.add(batch); });
   if (read) return writes.difference_from(files, records);
-  if (read.code() != StatusCode::CORRUPTION) return read;
-  // A fault in the earlier history must not make the backup useless.
+  if (read.code() != StatusCode::CORRUPTION && read.code() != StatusCode::ENCRYPTION_KEY_MISSING) {
+    return read;
+  }
+  // A fault in the earlier history, or its older key, must not make the backup useless.
   for (const ArchivedFile& file : leg.files) {
     if (file.last < leg.last) continue;
     auto different = difference_in_file(files, archive, file, leg.last, records);

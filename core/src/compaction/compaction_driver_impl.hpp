@@ -65,6 +65,7 @@ class CompactionDriver::Impl {
     // Somebody asked for it by compact_range().
     bool is_manual = false;
     bool is_reclaiming = false;  // planned by SpaceReclaimer
+    bool changes_key = false;    // planned by key_rewrites()
     bool is_running = false;
   };
 
@@ -111,6 +112,9 @@ class CompactionDriver::Impl {
   std::shared_ptr<ManualRequest> limit_range_tombstones(const Version& version);
   // Returns whether it has admitted a job. Releases the mutex meanwhile.
   bool reclaim_space() KVHOST_REQUIRES(mutex_);
+  // Admits the rewrite of one table with an old key, if a worker is free and no such job runs.
+  // Releases the mutex meanwhile.
+  void change_next_key() KVHOST_REQUIRES(mutex_);
   Round begin_round() KVHOST_REQUIRES(mutex_);
   void decide(Round& round);
   static void serve_manual(Round& round, const TreeView& tree);
@@ -181,6 +185,8 @@ class CompactionDriver::Impl {
   uint32_t rescues_ KVHOST_GUARDED_BY(mutex_) = 0;
   PolicyProgress progress_ KVHOST_GUARDED_BY(mutex_);
 
+  // The policy's jobs and those that change a key take turns, so that neither kind starves.
+  bool is_policy_next_ KVHOST_GUARDED_BY(mutex_) = true;
   bool is_asked_ KVHOST_GUARDED_BY(mutex_) = false;
   std::set<std::pair<TreeEventType, uint64_t>> events_ KVHOST_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<ManualRequest>> manuals_ KVHOST_GUARDED_BY(mutex_);

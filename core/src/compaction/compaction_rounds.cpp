@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "base/thread_name.hpp"
 #include "compaction/compaction_driver_impl.hpp"
+#include "compaction/key_rewriter.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
@@ -33,10 +34,13 @@ void CompactionDriver::Impl::decide_loop() {
       lock.lock();
       if (request != nullptr) manuals_.push_back(std::move(request));
     }
+    if (!is_policy_next_) change_next_key();
     Round round = begin_round();
     lock.unlock();
     decide(round);
     lock.lock();
+    if (round.admitted > 0) is_policy_next_ = false;
+    if (!round.is_void) change_next_key();
     end_round(round);
   }
 }
@@ -56,6 +60,31 @@ bool CompactionDriver::Impl::reclaim_space() {
   is_asked_ = false;
   changed_.notify_all();
   return true;
+}
+
+void CompactionDriver::Impl::change_next_key() {
+  const auto has_free_worker = [this]() KVHOST_REQUIRES(mutex_) {
+    return !closing_ && active_.size() < std::max(settings_.workers, 1U) &&
+           std::ranges::none_of(active_, &ActiveJob::changes_key);
+  };
+  if (!has_free_worker() || !dependencies_.versions.encryption().was_ever_used()) return;
+  mutex_.unlock();
+  const TreeFacts seen = facts();
+  const VersionPtr version = dependencies_.versions.current();
+  const bool can_write = dependencies_.versions.status() && !dependencies_.host.is_disk_full();
+  std::vector<Job> jobs =
+      key_rewrites(*version, dependencies_.versions.write_key(), [&](const FileMetadata& table) {
+        return can_write && !seen.busy.contains(table.number) &&
+               table.bytes + settings_.min_free_bytes <= seen.free_bytes;
+      });
+  mutex_.lock();
+  for (Job& job : jobs) {
+    const std::vector<uint64_t> inputs = job.inputs;
+    if (!has_free_worker() || !admit(*version, {}, Round(), job)) continue;
+    for (const auto& active : active_) active->changes_key = active->job.inputs == inputs;
+    is_policy_next_ = true;
+    changed_.notify_all();
+  }
 }
 
 bool CompactionDriver::Impl::may_decide() const {
@@ -262,7 +291,10 @@ void CompactionDriver::Impl::admit_all(Round& round, std::vector<Job> jobs) {
         ++round.admitted;
         continue;
       }
-      ++counters_.jobs_refused;
+      // A policy cannot foresee which keys the engine's own job covers.
+      const bool is_engines_fault =
+          is_untimely(admitted) && std::ranges::any_of(active_, &ActiveJob::changes_key);
+      if (!is_engines_fault) ++counters_.jobs_refused;
       if (!is_untimely(admitted)) ++round.refused;
       refusals.push_back({.type = job.type, .status = admitted});
     }

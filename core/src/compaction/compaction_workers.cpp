@@ -90,9 +90,9 @@ bool CompactionDriver::Impl::is_any_running() const {
 void CompactionDriver::Impl::run(ActiveJob& active, std::size_t threads) {
   const Time begin = std::chrono::steady_clock::now();
   const Result<JobResult> result =
-      active.is_reclaiming
-          ? executor_.reclaim(active.job, *active.control)
-          : executor_.run(active.job, active.policy_name, *active.control, threads);
+      active.is_reclaiming ? executor_.reclaim(active.job, *active.control)
+      : active.changes_key ? executor_.rewrite(active.job, *active.control)
+                           : executor_.run(active.job, active.policy_name, *active.control, threads);
   if (result) dependencies_.host.tree_changed();
   // Removing takes up to a millisecond for each MiB, and nobody should wait for it but those who
   // need the space.

@@ -195,7 +195,12 @@ Result<JobResult> JobExecutor::run(const Job& job, const std::string& policy_nam
                                    JobControl& control, std::size_t threads) {
   if (job.type == JobType::kDropOldestLossy) return drop_oldest(job, policy_name, control);
   if (job.type != JobType::kMerge) return change_metadata(job, policy_name);
-  Result<JobResult> result = merge(job, policy_name, control, {.threads = threads});
+  return merge_and_warm_up(job, policy_name, control, {.threads = threads});
+}
+
+Result<JobResult> JobExecutor::merge_and_warm_up(const Job& job, const std::string& policy_name,
+                                                 JobControl& control, const MergeMode& mode) {
+  Result<JobResult> result = merge(job, policy_name, control, mode);
   // Now that nobody needs the inputs any more, their blocks make room.
   if (result && result->were_inputs_warm) {
     warm_up(*dependencies_.versions.current(), result->tables, dependencies_.tables, control);
@@ -259,9 +264,11 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
   KVHOST_TRY_ASSIGN(auto borders, merge_borders(placement.files, dependencies_.tables, most));
   std::vector<KeyStretch> stretches = stretches_between(std::move(borders));
   if (is_carrying) stretches = {{first_store_key(), std::nullopt}};
-  // A policy tells a table's age by this time, and dropping records does not make it younger.
-  const uint64_t created_at_ms =
-      cut ? placement.files.front()->metadata().created_at_ms : dependencies_.clock.wall_ms();
+  // A policy tells a table's age by this time, and neither dropping records nor another key makes it
+  // younger.
+  const uint64_t created_at_ms = cut || mode.keeps_age
+                                     ? placement.files.front()->metadata().created_at_ms
+                                     : dependencies_.clock.wall_ms();
   const OutputWriter::Target target{dependencies_.files, dependencies_.versions,
                                     table_options(job, settings_.table), created_at_ms,
                                     &control.output_bytes()};

@@ -84,6 +84,10 @@ class JobExecutor {
   Result<JobResult> reclaim(const Job& job, JobControl& control) {
     return merge(job, {}, control, {.is_reclaiming = true});
   }
+  // Runs a job of key_rewrites().
+  Result<JobResult> rewrite(const Job& job, JobControl& control) {
+    return merge_and_warm_up(job, {}, control, {.keeps_age = true});
+  }
 
  private:
   struct LossyPlan {
@@ -95,6 +99,7 @@ class JobExecutor {
     std::size_t threads = 1;
     bool is_reclaiming = false;
     const LossyPlan* lossy = nullptr;
+    bool keeps_age = false;
   };
 
   AdmissionRules rules() const;
@@ -103,6 +108,8 @@ class JobExecutor {
                                 JobControl& control);
   Result<JobResult> merge(const Job& job, const std::string& policy_name, JobControl& control,
                           const MergeMode& mode);
+  Result<JobResult> merge_and_warm_up(const Job& job, const std::string& policy_name,
+                                      JobControl& control, const MergeMode& mode);
   Result<JobResult> change_metadata(const Job& job, const std::string& policy_name);
   Status check_space(uint64_t kept_free) const;
   struct Installed {

@@ -62,6 +62,7 @@ Status OutputWriter::start_table(const Record* first) {
   numbers_.push_back(number_);
   TableOptions options = target_.table;
   options.identity = FileIdentity::random();
+  options.key = target_.versions.write_key();
   builder_ = std::make_unique<TableBuilder>(options, std::move(file), path);
   if (first != nullptr) splitter_.start_file(*first);
   return {};

@@ -49,7 +49,8 @@ Status EngineImpl::open_history() {
     KVHOST_TRY(remove_file_tree(files_, path));
     return files_.sync_directory(versions_->directory());
   }
-  const HistorySettings settings = history_settings(options_);
+  HistorySettings settings = history_settings(options_);
+  settings.key = versions_->write_key();
   history_queue_charge_ = BudgetCharge(&budget_, MemoryCategory::kOther, settings.queue_bytes);
   // While the engine opens, the files close without a sync of the WAL. Opening the WAL syncs it.
   const auto sync_log = [this] {

@@ -102,6 +102,10 @@ class EngineImpl final : public Engine,
   Result<ClosedHistory> closed_history(bool up_to_now) override;
   HistoryStatistics history_statistics() override;
 
+  Status set_key(KeyId key) override;
+  EncryptionState encryption() override;
+  Result<KeyUsage> key_usage() override;
+
   uint64_t shrink() override;
   void cede(uint64_t bytes) override { ceded_charge_.resize(bytes); }
 
@@ -123,6 +127,10 @@ class EngineImpl final : public Engine,
   void start_threads();
   CompactionSettings compaction_settings() const;
   TableOptions table_options() const;
+  LogOptions log_options() const;
+
+  // For the leader of the writes (engine_keys.cpp).
+  Status begin_files_with(KeyId key);
 
   // The history on disk (engine_history.cpp).
   Status open_history();

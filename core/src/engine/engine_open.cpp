@@ -134,16 +134,21 @@ Status EngineImpl::recover() {
   return resume_history(replayed);
 }
 
+LogOptions EngineImpl::log_options() const {
+  LogOptions log;
+  log.segment_size = options_.wal_segment_size;
+  log.syncs = options_.wal_sync == WalSync::kAlways     ? LogSyncs::kEachGroup
+              : options_.wal_sync == WalSync::kInterval ? LogSyncs::kManyGroups
+                                                        : LogSyncs::kSeldom;
+  log.key = versions_->write_key();
+  return log;
+}
+
 Status EngineImpl::open_log(const ReplayedLog& replayed) {
   const bool had_log = replayed.end.next_segment > 1;
   if (!has_log() && !had_log) return Status::ok();
-  LogOptions log_options;
-  log_options.segment_size = options_.wal_segment_size;
-  log_options.syncs = options_.wal_sync == WalSync::kAlways     ? LogSyncs::kEachGroup
-                      : options_.wal_sync == WalSync::kInterval ? LogSyncs::kManyGroups
-                                                                : LogSyncs::kSeldom;
   KVHOST_TRY_ASSIGN(auto writer, LogWriter::open(files_, log_path(versions_->directory()),
-                                                 log_options, replayed.end));
+                                                 log_options(), replayed.end));
   wal_ = std::make_unique<Wal>(std::move(writer), clock_, errors_, counters_);
   flusher_->set_wal(wal_.get());
   if (has_log()) {
@@ -172,7 +177,9 @@ Status EngineImpl::shorten_log() {
       files_.free_bytes(versions_->directory()).value_or(UINT64_MAX) / options_.wal_segment_size >
       kMostOldSegments;
   const uint64_t most_segments = is_needed && has_space ? kMostOldSegments : 1;
-  if (wal_->writer().usage().segments <= most_segments) return Status::ok();
+  // A crash may have interrupted a change of the key.
+  const LogUsage usage = wal_->writer().usage();
+  if (usage.segments <= most_segments && usage.segments_with_other_keys == 0) return Status::ok();
   memtables_->switch_active(wal_->writer().end_position());
   const Status flushed = flusher_->flush_oldest();
   return is_passing(flushed) ? Status::ok() : flushed;

@@ -276,7 +276,12 @@ Result<std::vector<WriteResult>> EngineImpl::apply(const ReplicationPosition& fi
     }
     if (errors_.any()) failure = errors_.refusal();
     if (failure.is_ok()) {
-      failure = or_out_of_memory([&] { return adopt_cluster_identity(position, batch); });
+      failure = or_out_of_memory([&] {
+        if (batch.logged_key && *batch.logged_key != versions_->write_key()) {
+          versions_->note_logged_key(*batch.logged_key, position.index);
+        }
+        return adopt_cluster_identity(position, batch);
+      });
     }
     if (!failure) break;
     Result<WriteResult> applied = or_out_of_memory([&] { return commit_->apply(position, batch); });

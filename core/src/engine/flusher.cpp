@@ -61,6 +61,7 @@ Result<FileMetadata> Flusher::write_table(const MemtableUnit& unit, uint64_t num
   KVHOST_TRY_ASSIGN(auto file, with_.files.create(path));
   TableOptions options = table_;
   options.identity = FileIdentity::random();
+  options.key = with_.versions.write_key();
   TableBuilder builder(options, std::move(file), path);
   VersionFilter filter(with_.snapshots);
   const auto records = unit.table.iterator();

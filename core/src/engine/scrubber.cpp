@@ -71,6 +71,7 @@ Result<ScrubReport> Scrubber::check_all(const ScrubOptions& options) {
     const Status checked = check(*table, options);
     if (checked.code() == StatusCode::CANCELLED) return checked;
     if (checked.code() == StatusCode::FORMAT_UNSUPPORTED) return checked;
+    if (checked.code() == StatusCode::ENCRYPTION_KEY_MISSING) return checked;
     ++report.tables;
     report.bytes += table->metadata().bytes;
     count(counters_.scrub_tables);

@@ -54,6 +54,14 @@ Status Wal::rotate(bool may_give_up) {
   return rotated;
 }
 
+Status Wal::set_key(KeyId key) {
+  MutexLock lock(sync_mutex_);
+  if (errors_.is_hard()) return errors_.cause();
+  const Status rotated = writer_->set_key(key);
+  end_ = writer_->end_position();
+  return rotated;
+}
+
 Status Wal::close() {
   MutexLock lock(sync_mutex_);
   return writer_->close();

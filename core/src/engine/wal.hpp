@@ -1,7 +1,7 @@
 // The engine's use of its log: groups are appended by the leader and made durable by whoever needs
 // it, with the durations counted. Without a log (a replication strategy keeps one) there is no Wal.
 //
-// Threads:   append_group() and rotate() by the leader of the writes; sync() by any.
+// Threads:   append_group(), rotate() and set_key() by the leader of the writes; sync() by any.
 // Errors:    those of LogWriter; every one is reported to the background errors.
 #pragma once
 
@@ -33,6 +33,8 @@ class Wal {
   // Goes on in a new segment. After a failed sync that gives up what lies beyond the durable end:
   // only who has it in tables may ask for that.
   Status rotate(bool may_give_up);
+  // Continues in a segment with this key. It gives up nothing.
+  Status set_key(KeyId key);
   // Of a clean end: syncs and marks the end of the log.
   Status close();
 

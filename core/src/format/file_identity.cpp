@@ -1,15 +1,19 @@
 #include "format/file_identity.hpp"
 
-#include <random>
+#include <array>
+
+#include "base/secure_random.hpp"
 
 namespace kvhost::engine {
 
 FileIdentity FileIdentity::random() {
-  std::random_device device;
+  // It is also the first counter of an encrypted table.
+  std::array<uint64_t, 2> words{};
+  fill_secure_random(words.data(), sizeof words);
   // A table stores the words as varints. With the top bit set, their length is fixed, so the same
   // records always make a file of the same size, and a policy makes the same decisions.
-  const auto word = [&device] { return uint64_t{1} << 63 | uint64_t{device()} << 32 | device(); };
-  return {word(), word()};
+  constexpr uint64_t kTopBit = uint64_t{1} << 63;
+  return {words[0] | kTopBit, words[1] | kTopBit};
 }
 
 std::string FileIdentity::to_string() const {

@@ -38,7 +38,7 @@ DiskHistory::DiskHistory(const Dependencies& dependencies, const HistorySettings
     : with_(dependencies),
       settings_(settings),
       queue_(settings.queue_bytes, settings.patience),
-      directory_(with_.files, with_.logger, std::move(path), with_.sync_log) {}
+      directory_(with_.files, with_.logger, std::move(path), with_.sync_log, settings.key) {}
 
 Status DiskHistory::start(const State& flushed, uint64_t floor) {
   const MutexLock lock(mutex_);
@@ -82,6 +82,14 @@ void DiskHistory::follow(const DatabaseIdentity& identity, uint64_t version) {
   directory_.begin({identity.id, next}, with_.log_time_ms(), {});
   directory_.sync();
   publish_state();
+}
+
+Status DiskHistory::set_key(KeyId key) {
+  const MutexLock lock(mutex_);
+  write_queued();
+  KVHOST_TRY(directory_.set_key(key));
+  publish_state();
+  return {};
 }
 
 void DiskHistory::stop() {

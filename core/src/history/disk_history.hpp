@@ -36,6 +36,7 @@ struct HistorySettings {
   uint64_t low_space_bytes = 0;
   // How long writes and flushes wait for a history that makes no progress.
   std::chrono::milliseconds patience{10'000};
+  KeyId key = kPlaintext;  // of new files, until set_key()
 };
 
 class DiskHistory {
@@ -69,6 +70,8 @@ class DiskHistory {
   Status resume(const State& present);
   // For the leader of the writes, after the versions have jumped or the identity has changed.
   void follow(const DatabaseIdentity& identity, uint64_t version);
+  // For the leader of the writes. Later batches go to files with this key.
+  Status set_key(KeyId key);
   // Closes the open file. Nothing may be appended afterwards.
   void stop();
   // Any thread. A new retention applies from the next round on.

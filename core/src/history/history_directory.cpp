@@ -96,7 +96,7 @@ Status HistoryDirectory::create_open_file() {
   if (writer_) return {};
   KVHOST_TRY(files_.create_directories(path_));
   KVHOST_TRY_ASSIGN(writer_,
-                    HistoryWriter::create(files_, open_path(), {database_id_, open_file()}));
+                    HistoryWriter::create(files_, open_path(), {database_id_, open_file()}, key_));
   chain_.open().file.bytes = writer_->bytes();
   is_name_durable_ = false;
   return {};
@@ -132,6 +132,16 @@ Status HistoryDirectory::close_file() {
   if (open_file().is_empty()) return {};
   KVHOST_TRY(sync_log_());
   switch_to(successor_of(open_file()));
+  return {};
+}
+
+Status HistoryDirectory::set_key(KeyId key) {
+  if (key == key_) return {};
+  KVHOST_TRY(close_file());
+  key_ = key;
+  // An empty file on the disk has only a head, which may record a jump.
+  writer_.reset();
+  sync();
   return {};
 }
 

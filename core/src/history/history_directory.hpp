@@ -26,8 +26,12 @@ class HistoryDirectory {
  public:
   // `sync_log` makes the batches durable in the database. It is called before a file closes.
   HistoryDirectory(FileSystem& files, Logger& logger, std::string path,
-                   std::function<Status()> sync_log)
-      : files_(files), logger_(logger), path_(std::move(path)), sync_log_(std::move(sync_log)) {}
+                   std::function<Status()> sync_log, KeyId key)
+      : files_(files),
+        logger_(logger),
+        path_(std::move(path)),
+        sync_log_(std::move(sync_log)),
+        key_(key) {}
 
   // Takes over the files of an earlier run from `floor` on. Without any, it begins with `fallback`.
   Status recover(const DatabaseIdentity& identity, uint64_t floor, const HistoryFile& fallback);
@@ -44,6 +48,8 @@ class HistoryDirectory {
   void sync();
   // Closes the open file, unless it is empty. If the log cannot be synced, the file stays open.
   Status close_file();
+  // Gives the open file and all later ones this key. If the log cannot be synced, nothing changes.
+  Status set_key(KeyId key);
   bool is_missing(const HistoryFile& file);
   // Deletes a file, which may be the open one. Unless the file has expired, give the cause.
   void discard(const HistoryFile& file, std::string_view cause = {});
@@ -70,6 +76,7 @@ class HistoryDirectory {
   Logger& logger_;
   const std::string path_;
   const std::function<Status()> sync_log_;
+  KeyId key_;
   uint64_t database_id_ = 0;
   HistoryChain chain_;
   std::optional<HistoryWriter> writer_;  // absent until the open file exists on the disk

@@ -2,7 +2,7 @@
 //
 // Threads:   one.
 // Lifetime:  borrows nothing after open(). A page is valid until the next call.
-// Errors:    CORRUPTION and FORMAT_UNSUPPORTED name the file; IO_ERROR.
+// Errors:    CORRUPTION, FORMAT_UNSUPPORTED and ENCRYPTION_KEY_MISSING name the file; IO_ERROR.
 // Format:    docs/formats/history.md
 #pragma once
 
@@ -31,6 +31,7 @@ class HistoryReader {
   static Result<HistoryReader> open(FileSystem& files, const std::string& path);
 
   const HistoryHead& head() const { return head_; }
+  KeyId key() const { return segment_->header().key; }
   const HistoryMark& position() const { return position_; }
   void seek(const HistoryMark& mark) { position_ = mark; }
   // Whether it has read all that the file held when it was opened.

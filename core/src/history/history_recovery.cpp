@@ -18,7 +18,8 @@ Result<HistoryFile> rewrite(FileSystem& files, const std::string& directory,
                             const std::string& source, uint64_t last_write) {
   KVHOST_TRY_ASSIGN(HistoryReader reader, HistoryReader::open(files, source));
   const std::string path = directory + "/" + std::string(kRewrittenName);
-  KVHOST_TRY_ASSIGN(HistoryWriter writer, HistoryWriter::create(files, path, reader.head()));
+  KVHOST_TRY_ASSIGN(HistoryWriter writer,
+                    HistoryWriter::create(files, path, reader.head(), reader.key()));
   HistoryFile file = reader.head().file;
   while (!reader.is_at_end() && reader.position().after < last_write) {
     const Result<std::string_view> page = reader.next_page();
@@ -41,8 +42,9 @@ Result<HistoryFile> rewrite(FileSystem& files, const std::string& directory,
 }
 
 // The node must start on a full or failing disk, for which it accepts a gap. A newer release can
-// still read its own file.
-Status unless_newer(const Status& rewritten) {
+// still read its own file, and so can a node that has the file's key.
+Status unless_intact(const Status& rewritten) {
+  if (rewritten.code() == StatusCode::ENCRYPTION_KEY_MISSING) return rewritten;
   if (rewritten.code() != StatusCode::FORMAT_UNSUPPORTED) return {};
   return rewritten.with_message(
       rewritten.message() + "; upgrade kvhost, or move that file aside to do without its history");
@@ -61,7 +63,7 @@ Result<std::vector<HistoryFile>> recover_history(FileSystem& files, const std::s
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(directory));
   if (!is_there) return found;
   const std::string open_path = directory + "/" + std::string(kOpenHistoryName);
-  KVHOST_TRY(unless_newer(rewrite(files, directory, open_path, UINT64_MAX).status()));
+  KVHOST_TRY(unless_intact(rewrite(files, directory, open_path, UINT64_MAX).status()));
 
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
   const std::string prefix = directory + "/";
@@ -102,7 +104,7 @@ Status cut_history(FileSystem& files, const std::string& directory,
     const std::string path = directory + "/" + file.name();
     if (file.after <= last_write && file.start <= version) {
       const auto kept = rewrite(files, directory, path, last_write);
-      KVHOST_TRY(unless_newer(kept.status()));
+      KVHOST_TRY(unless_intact(kept.status()));
       if (kept) closed.push_back(*kept);
     }
     KVHOST_TRY(files.remove(path));

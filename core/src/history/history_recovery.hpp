@@ -1,8 +1,9 @@
 // Brings the files in a history directory into line with the database after a restart.
 //
 // Threads:   one, before the engine accepts writes.
-// Errors:    those of listing the directory or removing a file, and FORMAT_UNSUPPORTED. Any other
-//            file that cannot be read or rewritten is removed instead, which leaves a gap.
+// Errors:    those of listing the directory or removing a file, FORMAT_UNSUPPORTED and
+//            ENCRYPTION_KEY_MISSING. Any other file that cannot be read or rewritten is removed
+//            instead, which leaves a gap.
 #pragma once
 
 #include <cstdint>

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "encryption/record_cipher.hpp"
 #include "history/history_head.hpp"
 #include "kvhost/engine/file_system.hpp"
 
@@ -21,7 +22,7 @@ class HistoryWriter {
  public:
   // Replaces any file at `path`.
   static Result<HistoryWriter> create(FileSystem& files, const std::string& path,
-                                      const HistoryHead& head);
+                                      const HistoryHead& head, KeyId key);
 
   // Appends a valid page (history_page.hpp) as one record.
   Status add(std::string_view page);
@@ -30,11 +31,13 @@ class HistoryWriter {
   uint64_t bytes() const { return bytes_; }
 
  private:
-  HistoryWriter(std::unique_ptr<WritableFile> file, uint64_t seed)
-      : file_(std::move(file)), seed_(seed) {}
+  HistoryWriter(std::unique_ptr<WritableFile> file, uint64_t seed, KeyId key)
+      : file_(std::move(file)), seed_(seed), cipher_(known_cipher(key)) {}
 
   std::unique_ptr<WritableFile> file_;
   uint64_t seed_;  // of the records' checksums
+  const Cipher* cipher_;  // may be null
+  RecordEncryptor encryptor_;
   uint64_t bytes_ = 0;
 };
 

@@ -9,7 +9,7 @@ LogSegmentInfo describe(const SegmentReader& segment) {
   const SegmentHeader& header = segment.header();
   LogSegmentInfo info;
   info.number = header.number;
-  info.format_version = kSegmentVersion;
+  info.format_version = header.version();
   info.incarnation = header.incarnation;
   info.file_bytes = segment.file_bytes();
   info.previous_segment = header.previous_end.segment;

@@ -53,7 +53,7 @@ std::string encode_segment_header(const SegmentHeader& header) {
   std::string block;
   block.reserve(kSegmentHeaderSize);
   block.append(kSegmentMagic);
-  append_fixed32(block, kSegmentVersion);
+  append_fixed32(block, header.version());
   append_fixed32(block, static_cast<uint32_t>(kSegmentHeaderSize));
   append_fixed64(block, header.number);
   append_fixed64(block, header.incarnation);
@@ -63,6 +63,7 @@ std::string encode_segment_header(const SegmentHeader& header) {
   append_fixed64(block, header.durable.segment);
   append_fixed64(block, header.durable.offset);
   append_fixed64(block, header.file_bytes);
+  append_fixed64(block, header.key);
   block.resize(kHeaderChecksumOffset, '\0');
   append_fixed64(block, checksum64(block));
   return block;
@@ -84,10 +85,10 @@ Result<SegmentHeader> decode_segment_header(std::string_view block) {
   const uint64_t found = checksum64(block.substr(0, kHeaderChecksumOffset));
   const uint64_t expected = load_fixed64(block.data() + kHeaderChecksumOffset);
   // A later version may keep its checksum elsewhere, so the version is judged first.
-  if (version != kSegmentVersion) {
+  if (version != kSegmentVersion && version != kEncryptedSegmentVersion) {
     return Status(code_of_unknown_version(version),
-                  "segment header at offset 8: expected format version " +
-                      std::to_string(kSegmentVersion) + ", found " + std::to_string(version));
+                  "segment header at offset 8: expected format version 1 or 2, found " +
+                      std::to_string(version));
   }
   if (found != expected) {
     return Status(StatusCode::CORRUPTION, "segment header at offset 0: expected checksum " +
@@ -104,6 +105,10 @@ Result<SegmentHeader> decode_segment_header(std::string_view block) {
   header.durable.segment = decoder.fixed64();
   header.durable.offset = decoder.fixed64();
   header.file_bytes = decoder.fixed64();
+  if (version == kEncryptedSegmentVersion) header.key = decoder.fixed64();
+  if (header.version() != version) {
+    return Status(StatusCode::CORRUPTION, "segment header at offset 80: the key id is missing");
+  }
   return header;
 }
 
@@ -115,6 +120,18 @@ void append_record(std::string& out, RecordKind kind, std::string_view payload, 
   store_fixed64(out.data() + start,
                 record_checksum(std::string_view(out).substr(start), at, incarnation));
   out.resize(start + record_size(payload.size()), '\0');
+}
+
+void append_encrypted_record(std::string& out, RecordEncryptor& encryptor, const Cipher& cipher,
+                             std::string_view payload, LogPosition at, uint64_t incarnation,
+                             LogPosition durable) {
+  const std::size_t start = out.size();
+  const std::size_t length = kCounterBytes + payload.size();
+  append_header_fields(out, RecordKind::kPayload, length, at, incarnation, durable);
+  encryptor.append(out, cipher, payload);
+  store_fixed64(out.data() + start,
+                record_checksum(std::string_view(out).substr(start), at, incarnation));
+  out.resize(start + record_size(length), '\0');
 }
 
 void append_record_header(std::string& out, RecordKind kind, std::string_view payload,

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "encryption/record_cipher.hpp"
 #include "kvhost/result.hpp"
 #include "log/log_position.hpp"
 
@@ -17,6 +18,7 @@ namespace kvhost::engine {
 
 inline constexpr std::string_view kSegmentMagic = "KVHOSTWL";
 inline constexpr uint32_t kSegmentVersion = 1;
+inline constexpr uint32_t kEncryptedSegmentVersion = 2;
 // One block; the first record follows it.
 inline constexpr uint64_t kSegmentHeaderSize = 4096;
 inline constexpr uint64_t kRecordHeaderSize = 24;
@@ -34,7 +36,11 @@ struct SegmentHeader {
   LogPosition durable;
   // Of the whole file, which never changes its size; 0: not said.
   uint64_t file_bytes = 0;
+  KeyId key = kPlaintext;  // of the payloads; marks are never encrypted
 
+  uint32_t version() const {
+    return key == kPlaintext ? kSegmentVersion : kEncryptedSegmentVersion;
+  }
   bool operator==(const SegmentHeader&) const = default;
 };
 
@@ -64,6 +70,10 @@ constexpr uint64_t record_size(uint64_t payload) {
 // Appends a whole record that will lie at `at` in the segment with this incarnation.
 void append_record(std::string& out, RecordKind kind, std::string_view payload, LogPosition at,
                    uint64_t incarnation, LogPosition durable);
+// The same for an encrypted payload, whose record has record_size(kCounterBytes + payload.size()).
+void append_encrypted_record(std::string& out, RecordEncryptor& encryptor, const Cipher& cipher,
+                             std::string_view payload, LogPosition at, uint64_t incarnation,
+                             LogPosition durable);
 // Appends only the header of such a record. The caller writes the payload and the padding.
 void append_record_header(std::string& out, RecordKind kind, std::string_view payload,
                           LogPosition at, uint64_t incarnation, LogPosition durable);

@@ -4,8 +4,8 @@
 // segment files. A writer never appends to a segment of an earlier life: open() starts a new one,
 // whose header says where the log before it ended.
 //
-// Threads:   append(), append_group(), note_durable(), rotate() and close() by one thread at a
-//            time. sync() by one thread at a time, which may be another one: group N may be synced
+// Threads:   append(), append_group(), note_durable(), rotate(), set_key() and close() by one thread
+//            at a time. sync() by one thread at a time, which may be another one: group N may be synced
 //            while group N + 1 is appended. Everything else by any thread at any time.
 // Lifetime:  borrows the file system. The directory belongs to this writer (the engine's lock).
 // Errors:    a failed write or sync is remembered: every later append() (and, unless the disk was
@@ -22,6 +22,7 @@
 #include <string>
 #include <string_view>
 
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/result.hpp"
 #include "log/log_position.hpp"
@@ -57,6 +58,8 @@ struct LogOptions {
   std::size_t max_spares = 2;
   // Where incarnations come from; 0 draws a seed from the operating system.
   uint64_t incarnation_seed = 0;
+  // Of new segments. The process must have it.
+  KeyId key = kPlaintext;
 };
 
 // What the log takes up on disk.
@@ -64,6 +67,7 @@ struct LogUsage {
   uint64_t segments = 0;  // not yet released, the current one included
   uint64_t bytes = 0;     // of these
   uint64_t spares = 0;
+  uint64_t segments_with_other_keys = 0;  // than that of new segments
 };
 
 class LogWriter {
@@ -93,6 +97,9 @@ class LogWriter {
   // has stored what it still needs from beyond it elsewhere (in tables). After NO_SPACE nothing
   // that was appended is given up. When rotate() fails, the writer stays as it was.
   virtual Status rotate() = 0;
+  // Like rotate(), for a new segment with this key, unless the current one has it. Later segments
+  // get the key even after an error.
+  virtual Status set_key(KeyId key) = 0;
   // Syncs, and marks the end so that recovery can distinguish a corrupt record from a crash. Only
   // durable_position() may follow: with it as the hint, recover_log() skips the unused space. A
   // writer destroyed without close() is like a killed process.

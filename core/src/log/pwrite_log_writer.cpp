@@ -52,17 +52,18 @@ PwriteLogWriter::PwriteLogWriter(FileSystem& files, std::string directory,
       directory_(std::move(directory)),
       options_(options),
       pool_(files, directory_, options.segment_size, options.max_spares,
-            /*writes_zeros=*/options.syncs != LogSyncs::kSeldom),
+            /*writes_zeros=*/options.syncs != LogSyncs::kSeldom, options.key),
       incarnations_(options.incarnation_seed != 0 ? options.incarnation_seed : random_seed()) {}
 
 Status PwriteLogWriter::adopt_existing() {
   KVHOST_TRY_ASSIGN(const auto names, files_.list(directory_));
   KVHOST_TRY(pool_.adopt(names));
   for (const uint64_t number : segment_numbers(names)) {
-    KVHOST_TRY_ASSIGN(const uint64_t bytes,
-                      files_.file_size(directory_ + "/" + segment_file_name(number)));
+    const std::string path = directory_ + "/" + segment_file_name(number);
+    KVHOST_TRY_ASSIGN(const uint64_t bytes, files_.file_size(path));
+    KVHOST_TRY_ASSIGN(const auto header, read_file_header(files_, path));
     MutexLock lock(mutex_);
-    live_[number] = {bytes, 0, false};
+    live_[number] = {bytes, 0, false, header ? header->key : kPlaintext};
   }
   return Status::ok();
 }
@@ -152,6 +153,7 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
     header.previous_incarnation = incarnation_of(previous.segment);
     KVHOST_ASSERT(durable_ <= previous, "a new segment would cut off durable records");
     header.durable = durable_;
+    header.key = key_;
   }
   auto segment = SegmentWriter::begin(files_, directory_, pool_, bytes, header,
                                       options_.syncs != LogSyncs::kEachGroup, is_next_awaited_);
@@ -162,7 +164,7 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
   MutexLock lock(mutex_);
   KVHOST_ASSERT(header.number == next_number_, "a segment number is used twice");
   ++next_number_;
-  live_[header.number] = {(*segment)->size(), header.incarnation, false};
+  live_[header.number] = {(*segment)->size(), header.incarnation, false, header.key};
   return segment;
 }
 
@@ -299,7 +301,7 @@ Result<LogPosition> PwriteLogWriter::append(std::string_view payload) {
 Result<LogPosition> PwriteLogWriter::append_group(std::span<const std::string_view> payloads) {
   uint64_t bytes = 0;
   for (const std::string_view payload : payloads) {
-    bytes += record_size(payload.size());
+    bytes += record_size(counter_bytes_ + payload.size());
     if (payload.size() > kMaxLogRecord || bytes > record_size(kMaxLogRecord)) {
       return Status(StatusCode::TOO_LARGE,
                     directory_ + ": log record: expected at most " +
@@ -324,15 +326,20 @@ Result<LogPosition> PwriteLogWriter::write_records(RecordKind kind,
   KVHOST_INVARIANT(start.durable <= start.end, "a record declares unwritten bytes durable");
   LogPosition at = start.end;
   buffer_.clear();
+  const Cipher* const cipher = kind == RecordKind::kPayload ? current_->cipher() : nullptr;
   // Growing the buffer would hold a large group twice.
   uint64_t bytes = 0;
   for (const std::string_view payload : payloads) {
-    bytes += record_size(payload.size() > kLongestCopy ? 1 : payload.size());
+    const bool is_copied = payload.size() <= kLongestCopy || cipher != nullptr;
+    bytes += record_size(counter_bytes_ + (is_copied ? payload.size() : 1));
   }
   buffer_.reserve(bytes + kBlock);
   uint64_t buffer_at = start.end.offset;
   for (const std::string_view payload : payloads) {
-    if (payload.size() <= kLongestCopy) [[likely]] {
+    if (cipher != nullptr) {
+      append_encrypted_record(buffer_, encryptor_, *cipher, payload, at, current_->incarnation(),
+                              start.durable);
+    } else if (payload.size() <= kLongestCopy) [[likely]] {
       append_record(buffer_, kind, payload, at, current_->incarnation(), start.durable);
     } else {
       append_record_header(buffer_, kind, payload, at, current_->incarnation(), start.durable);
@@ -438,6 +445,22 @@ Status PwriteLogWriter::rotate() {
   return rotate_now();
 }
 
+Status PwriteLogWriter::set_key(KeyId key) {
+  if (current_ != nullptr && current_->cipher() == known_cipher(key)) {
+    const MutexLock lock(mutex_);
+    if (key == key_) return Status::ok();
+  }
+  begin_making();
+  const Making making(*this);
+  KVHOST_TRY(pool_.set_key(key));
+  counter_bytes_ = kCounterBytes;
+  {
+    const MutexLock lock(mutex_);
+    key_ = key;
+  }
+  return rotate_now();
+}
+
 Status PwriteLogWriter::rotate_now() {
   MutexLock lock(mutex_);
   // A sync under way decides how far the log reached.
@@ -445,7 +468,8 @@ Status PwriteLogWriter::rotate_now() {
   KVHOST_INVARIANT(is_making_ && next_.empty(),
                    "the log rotates although another segment may claim to follow");
   const bool is_lossy = !sync_failure_.is_ok();
-  const bool is_fresh = append_failure_.is_ok() && end().offset == kSegmentHeaderSize;
+  const bool is_fresh = append_failure_.is_ok() && end().offset == kSegmentHeaderSize &&
+                        current_->cipher() == known_cipher(key_);
   if (is_fresh) return Status::ok();
   const LogPosition previous = is_lossy ? durable_ : end();
   lock.unlock();
@@ -491,7 +515,8 @@ Status PwriteLogWriter::release_before(const LogPosition& position) {
   Status first_error;
   for (const auto& [number, segment] : released) {
     const std::string path = directory_ + "/" + segment_file_name(number);
-    const Status done = segment.is_tainted ? files_.remove(path) : pool_.put(path, segment.bytes);
+    const Status done =
+        segment.is_tainted ? files_.remove(path) : pool_.put(path, segment.bytes, segment.key);
     if (!done.is_ok() && first_error.is_ok()) first_error = done;
   }
   return first_error;
@@ -511,7 +536,10 @@ LogUsage PwriteLogWriter::usage() const {
   MutexLock lock(mutex_);
   LogUsage usage;
   usage.segments = live_.size();
-  for (const auto& [number, segment] : live_) usage.bytes += segment.bytes;
+  for (const auto& [number, segment] : live_) {
+    usage.bytes += segment.bytes;
+    if (segment.key != key_) ++usage.segments_with_other_keys;
+  }
   usage.spares = pool_.spares();
   return usage;
 }

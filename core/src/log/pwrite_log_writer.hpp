@@ -38,6 +38,7 @@ class PwriteLogWriter final : public LogWriter {
   Status sync() override;
   void note_durable() override;
   Status rotate() override;
+  Status set_key(KeyId key) override;
   Status close() override;
   Status release_before(const LogPosition& position) override;
   bool needs_spare() const override { return pool_.spares() == 0; }
@@ -59,6 +60,7 @@ class PwriteLogWriter final : public LogWriter {
     uint64_t incarnation = 0;
     // A failed write or sync touched it: never to be used again.
     bool is_tainted = false;
+    KeyId key = kPlaintext;
   };
   // What an append begins from.
   struct Tip {
@@ -123,6 +125,9 @@ class PwriteLogWriter final : public LogWriter {
 
   SegmentPointer current_;
   std::string buffer_;
+  RecordEncryptor encryptor_;
+  // The most that encryption adds to a payload, in the current segment or a later one.
+  uint64_t counter_bytes_ = options_.key == kPlaintext ? 0 : kCounterBytes;
   Tip tip_;
   // The segment that a next one was asked for last.
   uint64_t asked_for_ = 0;
@@ -140,6 +145,7 @@ class PwriteLogWriter final : public LogWriter {
   mutable Mutex mutex_;
   CondVar sync_finished_;
   CondVar making_finished_;
+  KeyId key_ KVHOST_GUARDED_BY(mutex_) = options_.key;  // of new segments
   Random incarnations_ KVHOST_GUARDED_BY(mutex_);
   uint64_t next_number_ KVHOST_GUARDED_BY(mutex_) = 1;
   // Made ahead, each to go on from the end of the one before it.

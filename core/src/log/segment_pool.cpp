@@ -35,8 +35,11 @@ Status SegmentPool::adopt(const std::vector<std::string>& names) {
     next_number_ = std::max(next_number_, *number + 1);
     const std::string path = directory_ + "/" + name;
     KVHOST_TRY_ASSIGN(const uint64_t size, files_.file_size(path));
+    // A spare without a header has never been used.
+    KVHOST_TRY_ASSIGN(const auto header, read_file_header(files_, path));
+    const bool has_other_key = header && header->key != key_;
     // A smaller one was cut short by a crash, or comes from a time with other options.
-    if (size == segment_size_ && spares_.size() < max_spares_) {
+    if (size == segment_size_ && !has_other_key && spares_.size() < max_spares_) {
       spares_.push_back(path);
     } else {
       KVHOST_TRY(files_.remove(path));
@@ -77,9 +80,9 @@ Result<SegmentPool::Taken> SegmentPool::take(uint64_t size) {
   return Taken{std::move(path), !writes_zeros_};
 }
 
-Status SegmentPool::put(const std::string& path, uint64_t size) {
+Status SegmentPool::put(const std::string& path, uint64_t size, KeyId key) {
   MutexLock lock(mutex_);
-  if (size != segment_size_ || spares_.size() >= max_spares_) {
+  if (size != segment_size_ || key != key_ || spares_.size() >= max_spares_) {
     lock.unlock();
     return files_.remove(path);
   }
@@ -87,7 +90,16 @@ Status SegmentPool::put(const std::string& path, uint64_t size) {
   lock.unlock();
   KVHOST_TRY(files_.rename(path, spare));
   lock.lock();
+  if (key != key_) return files_.remove(spare);
   spares_.push_back(spare);
+  return Status::ok();
+}
+
+Status SegmentPool::set_key(KeyId key) {
+  MutexLock lock(mutex_);
+  if (key == key_) return Status::ok();
+  for (; !spares_.empty(); spares_.pop_back()) KVHOST_TRY(files_.remove(spares_.back()));
+  key_ = key;
   return Status::ok();
 }
 

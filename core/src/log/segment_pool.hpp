@@ -4,7 +4,8 @@
 // Threads:   any; file work happens outside the lock.
 // Lifetime:  borrows the file system.
 // Errors:    NO_SPACE, IO_ERROR. A failure loses at most a spare.
-// Files:     spare-NNNNNN. What they hold does not matter: a new life has a new incarnation.
+// Files:     spare-NNNNNN. A new incarnation hides their old records from readers, but not from a
+//            thief, so a file is reused only with the key that it had.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "base/mutex.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/file_system.hpp"
 
 namespace kvhost::engine {
@@ -20,12 +22,13 @@ class SegmentPool {
  public:
   // `writes_zeros`: new files are written once before their first use, for a log that is synced.
   SegmentPool(FileSystem& files, std::string directory, uint64_t segment_size,
-              std::size_t max_spares, bool writes_zeros)
+              std::size_t max_spares, bool writes_zeros, KeyId key = kPlaintext)
       : files_(files),
         directory_(std::move(directory)),
         segment_size_(segment_size),
         max_spares_(max_spares),
-        writes_zeros_(writes_zeros) {}
+        writes_zeros_(writes_zeros),
+        key_(key) {}
 
   struct Taken {
     std::string path;
@@ -41,8 +44,11 @@ class SegmentPool {
   // Hands out the path of a file of at least `size` bytes, a spare when one fits. It is the
   // caller's to rename or remove.
   Result<Taken> take(uint64_t size);
-  // Turns the file at `path` into a spare, or removes it when there are enough.
-  Status put(const std::string& path, uint64_t size);
+  // Turns the file at `path` into a spare, or removes it if there are enough or `key` is not the
+  // pool's.
+  Status put(const std::string& path, uint64_t size, KeyId key = kPlaintext);
+  // Removes the spares if the key changes.
+  Status set_key(KeyId key);
 
   std::size_t spares() const;
 
@@ -56,6 +62,7 @@ class SegmentPool {
   const std::size_t max_spares_;
   const bool writes_zeros_;
   mutable Mutex mutex_;
+  KeyId key_ KVHOST_GUARDED_BY(mutex_);
   std::vector<std::string> spares_ KVHOST_GUARDED_BY(mutex_);
   uint64_t next_number_ KVHOST_GUARDED_BY(mutex_) = 1;
 };

@@ -29,6 +29,7 @@ Result<std::unique_ptr<SegmentReader>> SegmentReader::open(FileSystem& files,
                       expected_found("segment number", *number, header->number));
   }
   reader->header_ = *header;
+  KVHOST_TRY_ASSIGN(reader->cipher_, cipher_of_file(header->key, path));
   return reader;
 }
 
@@ -92,8 +93,17 @@ Result<SegmentEntry> SegmentReader::read_body(SegmentEntry entry, const RecordHe
     entry.problem = expected_found("checksum", record.checksum, found);
     return entry;
   }
+  std::string_view payload = whole.substr(kRecordHeaderSize);
+  if (cipher_ != nullptr && record.kind == RecordKind::kPayload) {
+    if (payload.size() < kCounterBytes) {
+      entry.problem = expected_found("a payload of at least", kCounterBytes, payload.size());
+      return entry;
+    }
+    decrypt_record(*cipher_, payload, decrypted_);
+    payload = decrypted_;
+  }
   entry.state = SegmentEntry::State::kGood;
-  entry.payload = whole.substr(kRecordHeaderSize);
+  entry.payload = payload;
   return entry;
 }
 

@@ -43,7 +43,7 @@ struct SegmentEntry {
 
 class SegmentReader {
  public:
-  // Reads the header. `number` must be the one in it.
+  // Reads the header. `number` must be the one in it, and the process must have its key.
   static Result<std::unique_ptr<SegmentReader>> open(FileSystem& files, const std::string& path,
                                                      std::optional<uint64_t> number);
 
@@ -68,6 +68,8 @@ class SegmentReader {
   const std::unique_ptr<RandomAccessFile> file_;
   const uint64_t file_bytes_;
   SegmentHeader header_;
+  const Cipher* cipher_ = nullptr;
+  std::string decrypted_;
   std::string window_;
   uint64_t window_offset_ = 0;
 };

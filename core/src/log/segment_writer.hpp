@@ -31,6 +31,8 @@ class SegmentWriter {
 
   uint64_t number() const { return header_.number; }
   uint64_t incarnation() const { return header_.incarnation; }
+  // Null if the payloads stay in plain text.
+  const Cipher* cipher() const { return cipher_; }
   uint64_t size() const { return size_; }
   bool fits(uint64_t offset, uint64_t bytes) const {
     return offset <= size_ && bytes <= size_ - offset;
@@ -46,6 +48,7 @@ class SegmentWriter {
       : header_(header), file_(std::move(file)), size_(size) {}
 
   const SegmentHeader header_;
+  const Cipher* const cipher_ = known_cipher(header_.key);
   const std::unique_ptr<PositionedFile> file_;
   const uint64_t size_;
 };

@@ -47,6 +47,7 @@ Status BatchTables::write() {
   KVHOST_TRY_ASSIGN(auto file, files_.create(path));
   TableOptions options;
   options.identity = FileIdentity::random();
+  options.key = versions_.write_key();
   options.codec = Codec::kLz4;
   options.version = kFirstTableFormatVersion;
   TableBuilder builder(options, std::move(file), path);

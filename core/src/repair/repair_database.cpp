@@ -2,6 +2,7 @@
 #include <set>
 
 #include "compaction/merge_part.hpp"
+#include "encryption/stored_keys.hpp"
 #include "file/file_tree.hpp"
 #include "format/merging_iterator.hpp"
 #include "kvhost/engine/repair.hpp"
@@ -50,7 +51,8 @@ class Repair {
          const RepairOptions& options)
       : files_(files), directory_(directory), target_(std::move(target)), options_(options) {}
 
-  Result<RepairReport> run() {
+  // `newest_key` is the write key unless the header of a MANIFEST can be read.
+  Result<RepairReport> run(KeyId newest_key) {
     KVHOST_TRY_ASSIGN(source_, read_manifest_state(files_, directory_));
     if (source_.damaged_file == current_path(directory_)) KVHOST_TRY(read_newest_manifest());
     if (source_.damage.is_ok()) KVHOST_TRY(check_end_of_manifest());
@@ -59,6 +61,9 @@ class Repair {
       report_.lost.push_back("the MANIFEST's list of tables: " + source_.damage.message());
     }
     KVHOST_TRY_ASSIGN(versions_, VersionSet::open(files_, target_, {}, null_logger()));
+    const EncryptionState& keys = source_.state.encryption;
+    KVHOST_TRY(versions_->set_key(source_.has_header ? keys.write_key : newest_key, 0));
+    edit_.logged_keys = keys.logged_keys;
     KVHOST_TRY(report_.had_tree ? keep_tree() : find_tables());
     KVHOST_TRY(salvage());
     KVHOST_TRY(report_.had_tree ? install_tree() : merge_everything());
@@ -82,6 +87,7 @@ class Repair {
     KVHOST_TRY_ASSIGN(const ManifestState found, read_manifest_state(files_, directory_, newest));
     source_.state = found.state;
     source_.records = found.records;
+    source_.has_header = found.has_header;
     return Status::ok();
   }
 
@@ -363,10 +369,12 @@ Result<RepairReport> repair_database(FileSystem& files, const std::string& direc
     return Status(StatusCode::CONFLICT, target + " already exists; move or remove it first");
   }
   KVHOST_TRY_ASSIGN(const auto lock, files.lock(lock_path(directory)));
+  KVHOST_TRY_ASSIGN(const KeyId newest_key, check_all_keys(files, directory));
   const std::string partial = unfinished_path(target);
   KVHOST_TRY(remove_file_tree(files, partial));
   const auto make = [&]() -> Result<RepairReport> {
-    KVHOST_TRY_ASSIGN(RepairReport report, Repair(files, directory, partial, options).run());
+    KVHOST_TRY_ASSIGN(RepairReport report,
+                      Repair(files, directory, partial, options).run(newest_key));
     KVHOST_TRY(add_companions(files, options, partial, report));
     KVHOST_TRY(files.rename(partial, target));
     return report;

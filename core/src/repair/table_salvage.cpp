@@ -1,7 +1,9 @@
 #include "repair/table_salvage.hpp"
 
 #include <algorithm>
+#include <tuple>
 
+#include "encryption/table_cipher.hpp"
 #include "repair/whole_tables.hpp"
 #include "sstable/block_upgrade.hpp"
 #include "sstable/data_block.hpp"
@@ -33,17 +35,24 @@ Result<std::string> read_around_errors(FileSystem& files, const std::string& pat
 // The bytes of a corrupt SSTable, and the places of its intact blocks.
 class CorruptTable {
  public:
-  CorruptTable(std::string bytes, const std::string& path, const FileMetadata* known)
-      : bytes_(std::move(bytes)), path_(path) {
-    if (bytes_.size() < kTableHeaderBytes + kTableFooterBytes) return;
+  CorruptTable(std::string bytes, const std::string& path) : bytes_(std::move(bytes)), path_(path) {}
+
+  // It fails only if the table's key is missing.
+  Status find_blocks(const FileMetadata* known) {
+    if (bytes_.size() < kTableHeaderBytes + kTableFooterBytes) return {};
     const std::string_view all = bytes_;
-    const auto header = decode_table_header(all.substr(0, kTableHeaderBytes), path);
+    const auto header = decode_table_header(all.substr(0, kTableHeaderBytes), path_);
     const auto footer =
-        TableFooter::decode(all.substr(all.size() - kTableFooterBytes), all.size(), path);
-    if (header) identity_ = *header;
-    if (footer) identity_ = footer->identity;
-    if (known != nullptr) identity_ = known->identity;
+        TableFooter::decode(all.substr(all.size() - kTableFooterBytes), all.size(), path_);
+    KeyId key = kPlaintext;
+    if (header) std::tie(identity_, key) = std::tie(header->identity, header->key);
+    if (footer) std::tie(identity_, key) = std::tie(footer->identity, footer->key);
+    if (known != nullptr) std::tie(identity_, key) = std::tie(known->identity, known->key);
+    KVHOST_TRY_ASSIGN(const Cipher* const cipher, cipher_of_file(key, path_));
+    // The footer is not read again, so it does not matter where a truncated file's data ends.
+    if (cipher != nullptr) TableCipher(*cipher, identity_, kTableHeaderBytes).apply(0, bytes_);
     if (!footer || !follow_fences(*footer)) scan();
+    return {};
   }
 
   Result<OpenedBlock> open(const BlockHandle& block, BlockKind kind) const {
@@ -108,7 +117,7 @@ class CorruptTable {
     return true;
   }
 
-  const std::string bytes_;
+  std::string bytes_;
   const std::string& path_;
   FileIdentity identity_;
   std::vector<BlockHandle> data_blocks_;
@@ -191,12 +200,14 @@ Result<SalvagedTable> salvage_table(FileSystem& files, const std::string& path,
   auto bytes = read_around_errors(files, path);
   if (!bytes)
     return is_fatal(bytes.error()) ? Result<SalvagedTable>(bytes.error()) : SalvagedTable{};
-  const CorruptTable corrupt(std::move(*bytes), path, known);
+  CorruptTable corrupt(std::move(*bytes), path);
+  KVHOST_TRY(corrupt.find_blocks(known));
   const uint64_t number = target.new_file_number();
   const std::string new_path = table_path(target.directory(), number);
   KVHOST_TRY_ASSIGN(auto file, files.create(new_path));
   TableOptions options;
   options.identity = FileIdentity::random();
+  options.key = target.write_key();
   options.codec = known != nullptr ? known->codec : Codec::kLz4;
   options.version = kFirstTableFormatVersion;
   TableBuilder builder(options, std::move(file), new_path);

@@ -34,7 +34,8 @@ std::string shown_key(std::string_view engine_key) {
 
 bool is_fatal(const Status& status) {
   return status.code() == StatusCode::NO_SPACE || status.code() == StatusCode::OUT_OF_MEMORY ||
-         status.code() == StatusCode::OVERLOADED || status.code() == StatusCode::FORMAT_UNSUPPORTED;
+         status.code() == StatusCode::OVERLOADED || status.code() == StatusCode::FORMAT_UNSUPPORTED ||
+         status.code() == StatusCode::ENCRYPTION_KEY_MISSING;
 }
 
 std::string describe_lost(const FileMetadata& table, const Status& why) {

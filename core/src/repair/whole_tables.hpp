@@ -49,7 +49,7 @@ class WholeTables {
   const std::string directory_;
 };
 
-// Errors that are not the table's: out of descriptors or memory, a format that is newer.
+// Errors that are not the table's: out of descriptors or memory, a newer format, a missing key.
 bool is_fatal(const Status& status);
 // The user's part of an engine key, quoted, with its space where that is not 0.
 std::string shown_key(std::string_view engine_key);

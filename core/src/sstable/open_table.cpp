@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "encryption/table_cipher.hpp"
 #include "sstable/block_upgrade.hpp"
 #include "sstable/data_block.hpp"
 #include "sstable/shared_prefix.hpp"
@@ -32,12 +33,21 @@ Status OpenTable::read_frame(std::optional<FileIdentity> identity) {
   KVHOST_TRY_ASSIGN(const BlockBuffer footer, read({size - kTableFooterBytes, kTableFooterBytes}));
   KVHOST_TRY_ASSIGN(footer_, TableFooter::decode(footer.view(), size, path_));
   KVHOST_TRY_ASSIGN(const BlockBuffer header, read({0, kTableHeaderBytes}));
-  KVHOST_TRY_ASSIGN(const FileIdentity stated, decode_table_header(header.view(), path_));
+  KVHOST_TRY_ASSIGN(const TableHeader head, decode_table_header(header.view(), path_));
+  const FileIdentity& stated = head.identity;
   for (const FileIdentity& expected : {footer_.identity, identity.value_or(stated)}) {
     if (expected == stated) continue;
     return table_corruption(path_, 0,
                             "file has the wrong unique id: expected " + expected.to_string() +
                                 ", found " + stated.to_string());
+  }
+  if (head.key != footer_.key) {
+    return table_corruption(path_, 32, "the header and the footer have different key ids");
+  }
+  KVHOST_TRY_ASSIGN(const Cipher* const cipher, cipher_of_file(head.key, path_));
+  if (cipher != nullptr) {
+    file_ = decrypting_file(std::move(file_),
+                            {*cipher, stated, kTableHeaderBytes, size - kTableFooterBytes});
   }
   return Status::ok();
 }
@@ -133,6 +143,7 @@ Status OpenTable::load_residents(uint64_t max_resident_bytes) {
                     decode_properties(properties.payload, footer_.properties.offset, path_));
   properties_.file_bytes = footer_.file_size;
   properties_.format_version = footer_.version;
+  properties_.key = footer_.key;
   KVHOST_TRY_ASSIGN(const bool fits, load_filter_and_fences(max_resident_bytes));
   if (!fits) KVHOST_TRY(load_directory(page_directory_in(properties.payload)));
   if (footer_.range_tombstones.size == 0) {

@@ -1,10 +1,12 @@
 #include "sstable/table_builder.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/assert.hpp"
+#include "encryption/table_cipher.hpp"
 #include "format/entry_hash.hpp"
 #include "sstable/block_envelope.hpp"
 #include "sstable/data_block_v1_builder.hpp"
@@ -27,12 +29,14 @@ constexpr std::size_t kMaxRecordBytes = 1u << 30;
 constexpr uint64_t round_up(uint64_t value, uint64_t to) { return (value + to - 1) / to * to; }
 
 uint32_t version_for(const TableOptions& options) {
+  if (options.key != kPlaintext) return kEncryptedTableFormatVersion;
   return options.version_limit ? std::min(options.version, options.version_limit())
                                : options.version;
 }
 
 std::unique_ptr<BlockBuilder> make_block_builder(uint32_t version) {
-  KVHOST_ASSERT(version >= 1 && version <= kTableFormatVersion, "unknown table format version");
+  KVHOST_ASSERT(version >= 1 && version <= kEncryptedTableFormatVersion,
+                "unknown table format version");
   if (version == 1) return std::make_unique<DataBlockV1Builder>();
   return std::make_unique<DataBlockBuilder>();
 }
@@ -50,11 +54,15 @@ class TableBuilder::Impl {
         sealer_(options.identity, options.zstd_level),
         block_(make_block_builder(version_)),
         filter_(options.filter_bits_per_key) {
-    pending_ = encode_table_header(options.identity, version_);
+    pending_ = encode_table_header(options.identity, version_, options.key);
+    if (options.key != kPlaintext) {
+      cipher_.emplace(*known_cipher(options.key), options.identity, kTableHeaderBytes);
+    }
     offset_ = pending_.size();
     properties_.identity = options.identity;
     properties_.codec = options.codec;
     properties_.format_version = version_;
+    properties_.key = options.key;
   }
 
   ~Impl() {
@@ -88,7 +96,7 @@ class TableBuilder::Impl {
   void count(const Record& record);
   void count_sequence(SequenceNumber sequence);
   Status write_data_block(bool is_last);
-  Status write(std::string_view bytes);
+  Status write(std::string bytes);
   Result<BlockHandle> write_block(std::string payload, BlockKind kind);
   Status write_range_tombstones(TableFooter& footer);
   void note_bounds();
@@ -101,6 +109,7 @@ class TableBuilder::Impl {
   const bool is_aligned_;
   const uint32_t version_;
   BlockSealer sealer_;
+  std::optional<TableCipher> cipher_;
   const std::unique_ptr<BlockBuilder> block_;
   bool is_block_empty_ = true;
   FilterBuilder filter_;
@@ -215,18 +224,19 @@ Status TableBuilder::Impl::write_data_block(bool is_last) {
   }
   // A large payload must not stay in memory beside the copy.
   if (!original.empty()) std::string().swap(payload);
-  const std::string stored = original.empty() ? sealer_.seal(std::move(payload), BlockKind::kData,
-                                                             options_.codec, offset_, stored_bytes)
-                                              : sealer_.reseal(original, offset_);
+  std::string stored = original.empty() ? sealer_.seal(std::move(payload), BlockKind::kData,
+                                                       options_.codec, offset_, stored_bytes)
+                                        : sealer_.reseal(original, offset_);
   KVHOST_ASSERT(stored_bytes == 0 || stored.size() == stored_bytes,
                 "a data block is larger than the space reserved for it");
   fences_.add_block(first, last, stored.size());
   ++properties_.data_blocks;
   properties_.data_bytes += stored.size();
-  return write(stored);
+  return write(std::move(stored));
 }
 
-Status TableBuilder::Impl::write(std::string_view bytes) {
+Status TableBuilder::Impl::write(std::string bytes) {
+  if (cipher_) cipher_->apply(offset_, bytes);
   const bool is_large = bytes.size() > kLargeBlockBytes;
   if (!is_large) pending_.append(bytes);
   offset_ += bytes.size();
@@ -276,6 +286,7 @@ Result<TableProperties> TableBuilder::Impl::finish() {
   TableFooter footer;
   footer.identity = options_.identity;
   footer.version = version_;
+  footer.key = options_.key;
   footer.data_end = offset_;
   const std::string filter = filter_.finish();
   if (!filter.empty()) {
@@ -295,6 +306,7 @@ Result<TableProperties> TableBuilder::Impl::finish() {
   KVHOST_TRY_ASSIGN(footer.properties,
                     write_block(encode_properties(properties_, directory), BlockKind::kProperties));
   footer.file_size = offset_ + kTableFooterBytes;
+  cipher_.reset();  // the footer stays in plain text
   KVHOST_TRY(write(footer.encode()));
   KVHOST_TRY(flush_and_close());
   properties_.file_bytes = footer.file_size;

@@ -11,25 +11,49 @@ constexpr std::string_view kHeaderMagic("KVHTABLE", 8);
 constexpr std::string_view kFooterMagic("ELBATHVK", 8);
 
 Status check_version(uint32_t version, const std::string& path) {
-  if (version >= 1 && version <= kTableFormatVersion) return Status::ok();
+  if (version >= 1 && version <= kEncryptedTableFormatVersion) return Status::ok();
   return {code_of_unknown_version(version),
-          path + ": table format version: " + expected_found(kTableFormatVersion, version)};
+          path + ": table format version: " + expected_found(kEncryptedTableFormatVersion, version)};
+}
+
+// Only an encrypted table has a key, and older versions keep zeros in its place.
+bool has_fitting_key(uint32_t version, KeyId key) {
+  return (version == kEncryptedTableFormatVersion) == (key != kPlaintext);
 }
 
 }  // namespace
 
-std::string encode_table_header(const FileIdentity& identity, uint32_t version) {
+std::string encode_table_header(const FileIdentity& identity, uint32_t version, KeyId key) {
   std::string bytes(kHeaderMagic);
   append_fixed32(bytes, version);
   append_fixed32(bytes, kTableHeaderBytes);
   append_fixed64(bytes, identity.high);
   append_fixed64(bytes, identity.low);
+  append_fixed64(bytes, key);
   bytes.resize(kTableHeaderBytes - 8, '\0');
   append_fixed64(bytes, checksum64(bytes));
   return bytes;
 }
 
-Result<FileIdentity> decode_table_header(std::string_view bytes, const std::string& path) {
+std::optional<TableHeader> intact_table_header(std::string_view bytes) {
+  if (!bytes.starts_with(kHeaderMagic)) return std::nullopt;
+  Decoder decoder(bytes.substr(kHeaderMagic.size()));
+  TableHeader header;
+  header.version = decoder.fixed32();
+  decoder.skip(4);
+  header.identity.high = decoder.fixed64();
+  header.identity.low = decoder.fixed64();
+  header.key = decoder.fixed64();
+  decoder.skip(16);
+  const uint64_t checksum = decoder.fixed64();
+  const bool is_intact = decoder.ok() && check_version(header.version, {}) &&
+                         checksum == checksum64(bytes.substr(0, kTableHeaderBytes - 8)) &&
+                         has_fitting_key(header.version, header.key);
+  return is_intact ? std::optional(header) : std::nullopt;
+}
+
+Result<TableHeader> decode_table_header(std::string_view bytes, const std::string& path) {
+  if (const auto header = intact_table_header(bytes)) return *header;
   Decoder decoder(bytes);
   if (decoder.bytes(kHeaderMagic.size()) != kHeaderMagic) {
     return table_corruption(
@@ -43,11 +67,7 @@ Result<FileIdentity> decode_table_header(std::string_view bytes, const std::stri
     return table_corruption(path, 0,
                             "header has a wrong checksum: " + expected_found_hex(expected, found));
   }
-  decoder.skip(4);
-  FileIdentity identity;
-  identity.high = decoder.fixed64();
-  identity.low = decoder.fixed64();
-  return identity;
+  return table_corruption(path, 32, "header has a key id that contradicts its version");
 }
 
 std::string TableFooter::encode() const {
@@ -61,6 +81,7 @@ std::string TableFooter::encode() const {
   append_fixed64(bytes, data_end);
   append_fixed64(bytes, file_size);
   append_fixed32(bytes, version);
+  append_fixed64(bytes, key);
   bytes.resize(kTableFooterBytes - 16, '\0');
   append_fixed64(bytes, checksum64(bytes));
   bytes.append(kFooterMagic);
@@ -98,6 +119,10 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
   footer.data_end = decoder.fixed64();
   footer.file_size = decoder.fixed64();
   footer.version = decoder.fixed32();
+  footer.key = decoder.fixed64();
+  if (!has_fitting_key(footer.version, footer.key)) {
+    return damaged("the key id contradicts the version");
+  }
   if (footer.file_size != file_size) {
     return damaged("file size: " + expected_found(footer.file_size, file_size));
   }

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,9 +21,18 @@ namespace kvhost::engine {
 inline constexpr std::size_t kTableHeaderBytes = 64;
 inline constexpr std::size_t kTableFooterBytes = 128;
 
-std::string encode_table_header(const FileIdentity& identity, uint32_t version);
-// The identity that the header states. `bytes` are the first kTableHeaderBytes of the file.
-Result<FileIdentity> decode_table_header(std::string_view bytes, const std::string& path);
+struct TableHeader {
+  FileIdentity identity;
+  uint32_t version = kTableFormatVersion;
+  KeyId key = kPlaintext;
+};
+
+std::string encode_table_header(const FileIdentity& identity, uint32_t version,
+                                KeyId key = kPlaintext);
+// `bytes` are the first kTableHeaderBytes of the file.
+Result<TableHeader> decode_table_header(std::string_view bytes, const std::string& path);
+// The same for any bytes, which need not be a table's: it reports no corruption.
+std::optional<TableHeader> intact_table_header(std::string_view bytes);
 
 struct TableFooter {
   FileIdentity identity;
@@ -35,6 +45,7 @@ struct TableFooter {
   uint64_t data_end = 0;
   uint64_t file_size = 0;
   uint32_t version = kTableFormatVersion;
+  KeyId key = kPlaintext;
 
   std::string encode() const;
   // `bytes` are the last kTableFooterBytes of a file of `file_size` bytes.

@@ -7,13 +7,16 @@
 
 #include "format/codec.hpp"
 #include "format/file_identity.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "sstable/input_blocks.hpp"
 
 namespace kvhost::engine {
 
-// The newest version, and the oldest, which every release reads.
+// The newest version in plain text, and the oldest, which every release reads.
 inline constexpr uint32_t kTableFormatVersion = 2;
 inline constexpr uint32_t kFirstTableFormatVersion = 1;
+// Version 2 with a key.
+inline constexpr uint32_t kEncryptedTableFormatVersion = 3;
 
 struct TableOptions {
   FileIdentity identity;
@@ -30,6 +33,8 @@ struct TableOptions {
   std::function<uint32_t()> version_limit{};
   // Of the merge that writes the table, if any.
   const InputBlocks* input_blocks = nullptr;
+  // With a key, the version is kEncryptedTableFormatVersion, and the identity must be random.
+  KeyId key = kPlaintext;
 };
 
 }  // namespace kvhost::engine

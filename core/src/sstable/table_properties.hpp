@@ -7,6 +7,7 @@
 #include "format/codec.hpp"
 #include "format/file_identity.hpp"
 #include "format/record.hpp"
+#include "kvhost/engine/encryption.hpp"
 
 namespace kvhost::engine {
 
@@ -15,6 +16,7 @@ struct TableProperties {
   Codec codec = Codec::kNone;
   // From the table's footer.
   uint32_t format_version = 1;
+  KeyId key = kPlaintext;
   // Records, tombstones included, range tombstones not.
   uint64_t entries = 0;
   uint64_t tombstones = 0;

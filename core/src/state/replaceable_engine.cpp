@@ -192,6 +192,9 @@ class Replaceable final : public ReplaceableEngine, public VersionSkipper, publi
   HistoryStatistics history_statistics() override {
     return current()->engine->history_statistics();
   }
+  Status set_key(KeyId key) override { return current()->engine->set_key(key); }
+  EncryptionState encryption() override { return current()->engine->encryption(); }
+  Result<KeyUsage> key_usage() override { return current()->engine->key_usage(); }
 
   Status replace(const std::string& directory) override { return replace(directory, files_); }
   Status replace(const std::string& directory, FileSystem& reader) override;

@@ -119,6 +119,9 @@ Result<StateManifest> describe_state(FileSystem& files, const std::string& direc
   StateManifest manifest;
   KVHOST_TRY(check_state_blocks(files, directory));
   KVHOST_TRY_ASSIGN(manifest.position, stored_position(files, directory));
+  KVHOST_TRY_ASSIGN(const KeyUsage usage, stored_key_usage(files, directory));
+  manifest.keys = usage.keys();
+  manifest.keys.erase(kPlaintext);
   const auto add = [&](const std::string& name) -> Status {
     const std::string path = directory + "/" + name;
     KVHOST_TRY_ASSIGN(const uint64_t bytes, files.file_size(path));

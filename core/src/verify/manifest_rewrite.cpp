@@ -24,7 +24,8 @@ Status rewrite_manifest(FileSystem& files, const std::string& directory,
   old.state.identity = identity_of_existing(old.state);
   VersionEdit edit = full_edit(*old.version, old.state);
   change(edit);
-  KVHOST_TRY(ManifestWriter::create(files, directory, number, edit.encode()).status());
+  const KeyId key = old.state.encryption.write_key;
+  KVHOST_TRY(ManifestWriter::create(files, directory, number, edit.encode(), key).status());
   KVHOST_TRY(switch_current(files, directory, number));
   return files.remove(old.path);
 }

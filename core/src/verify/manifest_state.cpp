@@ -73,6 +73,8 @@ Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& 
   }
   const auto reader = ManifestReader::open(files, result.path);
   if (!reader) return finish(result.path, reader.error());
+  result.has_header = true;
+  result.state.encryption.write_key = (*reader)->header().key;
   if ((*reader)->header().number != *number) {
     return finish(
         result.path,

@@ -1,7 +1,7 @@
 // The tree and the numbers that a MANIFEST stands for, read without opening the database.
 //
 // Threads:   any.
-// Errors:    IO_ERROR. Damage is kept beside what could be read before it.
+// Errors:    IO_ERROR, ENCRYPTION_KEY_MISSING. Damage is kept beside what could be read before it.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@ namespace kvhost::engine {
 struct ManifestState {
   // Empty when CURRENT does not tell.
   std::string path;
+  bool has_header = false;  // and with it the write key
   uint64_t records = 0;
   // As of the last good record.
   VersionPtr version = std::make_shared<Version>();

@@ -26,6 +26,7 @@ FileMetadata FileMetadata::of_table(uint64_t number, const TableProperties& prop
   metadata.created_at_ms = created_at_ms;
   metadata.codec = properties.codec;
   metadata.format_version = properties.format_version;
+  metadata.key = properties.key;
   return metadata;
 }
 

@@ -37,6 +37,7 @@ struct FileMetadata {
   uint64_t created_at_ms = 0;
   Codec codec = Codec::kNone;
   uint32_t format_version = 1;
+  KeyId key = kPlaintext;
 
   // Of a table that TableBuilder::finish() has just written under `number`.
   static FileMetadata of_table(uint64_t number, const TableProperties& properties,

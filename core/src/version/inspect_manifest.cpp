@@ -33,8 +33,7 @@ Result<ManifestListing> inspect_manifest(FileSystem& files, const std::string& p
           edit.error().with_context(path + " at offset " + std::to_string(found.offset));
       break;
     }
-    listing.records.push_back(
-        {found.offset, kManifestRecordHeader + found.payload.size(), edit->describe()});
+    listing.records.push_back({found.offset, found.bytes, edit->describe()});
   }
   listing.torn_bytes = (*reader)->torn_bytes();
   return listing;

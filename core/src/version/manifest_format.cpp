@@ -24,12 +24,13 @@ Status damaged(const std::string& path, uint64_t offset, const std::string& expe
 
 }  // namespace
 
-std::string encode_manifest_header(uint64_t number) {
+std::string encode_manifest_header(uint64_t number, KeyId key) {
   std::string out(kManifestMagic);
-  append_fixed32(out, kManifestFormat);
+  append_fixed32(out, key == kPlaintext ? kManifestFormat : kEncryptedManifestFormat);
   append_fixed32(out, static_cast<uint32_t>(kComparatorName.size()));
   append_fixed64(out, number);
   out += kComparatorName;
+  if (key != kPlaintext) append_fixed64(out, key);
   append_fixed64(out, checksum64(out));
   return out;
 }
@@ -47,9 +48,9 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
   if (magic != kManifestMagic) {
     return damaged(path, 0, "\"kvhmanif\"", '"' + shown_bytes(magic) + '"');
   }
-  if (header.format != kManifestFormat) {
+  if (header.format != kManifestFormat && header.format != kEncryptedManifestFormat) {
     return Status(code_of_unknown_version(header.format),
-                  path + " at offset 8: expected format version 1, found " +
+                  path + " at offset 8: expected format version 1 or 2, found " +
                       std::to_string(header.format) +
                       "; open it with the version of kvhost that wrote it");
   }
@@ -57,6 +58,7 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
     return damaged(path, 12, "a name of at most 64 bytes", std::to_string(comparator_size));
   }
   header.comparator = in.bytes(comparator_size);
+  if (header.format == kEncryptedManifestFormat) header.key = in.fixed64();
   const uint64_t expected = checksum64(bytes.substr(0, in.position()));
   const uint64_t at = in.position();
   const uint64_t found = in.fixed64();
@@ -65,6 +67,9 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
   if (found != expected) {
     return damaged(path, at, "the header's checksum " + std::to_string(expected),
                    std::to_string(found));
+  }
+  if (header.format == kEncryptedManifestFormat && header.key == kPlaintext) {
+    return damaged(path, at - sizeof(KeyId), "a key id", "0");
   }
   if (header.comparator != kComparatorName) {
     return Status(StatusCode::FORMAT_UNSUPPORTED,

@@ -8,18 +8,20 @@
 #include <string>
 #include <string_view>
 
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost::engine {
 
 inline constexpr std::string_view kManifestMagic = "kvhmanif";
 inline constexpr uint32_t kManifestFormat = 1;
+inline constexpr uint32_t kEncryptedManifestFormat = 2;
 // How keys are ordered; a database made with another order cannot be opened.
 inline constexpr std::string_view kComparatorName = "kvhost.bytewise";
-// Of the header without the comparator's name and the checksum.
+// Of the header without the comparator's name, the key id and the checksum.
 inline constexpr std::size_t kManifestFixedHeader = 24;
 inline constexpr std::size_t kMaxComparatorName = 64;
-inline constexpr std::size_t kMaxManifestHeader = kManifestFixedHeader + kMaxComparatorName + 8;
+inline constexpr std::size_t kMaxManifestHeader = kManifestFixedHeader + kMaxComparatorName + 16;
 
 // length u32, check of the length u32, checksum of the payload u64.
 inline constexpr std::size_t kManifestRecordHeader = 16;
@@ -32,9 +34,10 @@ struct ManifestHeader {
   uint64_t number = 0;
   // Where the first record begins.
   uint64_t bytes = 0;
+  KeyId key = kPlaintext;
 };
 
-std::string encode_manifest_header(uint64_t number);
+std::string encode_manifest_header(uint64_t number, KeyId key = kPlaintext);
 // `bytes` are the first kMaxManifestHeader bytes of the file, or all there are. CORRUPTION and
 // FORMAT_UNSUPPORTED name `path`.
 Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std::string& path);

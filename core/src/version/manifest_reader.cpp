@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coding.hpp"
+#include "encryption/record_cipher.hpp"
 
 namespace kvhost::engine {
 
@@ -15,6 +16,7 @@ Result<std::unique_ptr<ManifestReader>> ManifestReader::open(FileSystem& files, 
   KVHOST_TRY_ASSIGN(const std::string head,
                     reader->read(0, std::min<uint64_t>(bytes, kMaxManifestHeader)));
   KVHOST_TRY_ASSIGN(reader->header_, decode_manifest_header(head, reader->path_));
+  KVHOST_TRY_ASSIGN(reader->cipher_, cipher_of_file(reader->header_.key, reader->path_));
   reader->offset_ = reader->header_.bytes;
   return reader;
 }
@@ -63,8 +65,13 @@ Result<std::optional<ManifestReader::Record>> ManifestReader::next() {
       return damaged(begin, "the checksum " + std::to_string(wanted), std::to_string(checksum));
     return end_at(begin, end, "the checksum " + std::to_string(wanted), std::to_string(checksum));
   }
+  if (cipher_ != nullptr) {
+    if (length < kCounterBytes) return damaged(begin, "a counter", "a shorter payload");
+    const std::string stored = std::exchange(payload_, {});
+    decrypt_record(*cipher_, stored, payload_);
+  }
   offset_ = end;
-  return std::optional<Record>(Record{begin, payload_});
+  return std::optional<Record>(Record{begin, payload_, end - begin});
 }
 
 Result<std::optional<ManifestReader::Record>> ManifestReader::end_at(uint64_t begin, uint64_t end,

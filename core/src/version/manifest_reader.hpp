@@ -6,7 +6,8 @@
 //
 // Threads:   one.
 // Lifetime:  owns the file; a payload lives until the next call.
-// Errors:    CORRUPTION (file, offset, expected, found), FORMAT_UNSUPPORTED, IO_ERROR.
+// Errors:    CORRUPTION (file, offset, expected, found), FORMAT_UNSUPPORTED, IO_ERROR, and
+//            ENCRYPTION_KEY_MISSING from open().
 // Format:    docs/formats/manifest.md
 #pragma once
 
@@ -16,6 +17,7 @@
 #include <string>
 #include <string_view>
 
+#include "encryption/cipher.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/result.hpp"
 #include "version/manifest_format.hpp"
@@ -27,6 +29,7 @@ class ManifestReader {
   struct Record {
     uint64_t offset = 0;
     std::string_view payload;
+    uint64_t bytes = 0;  // in the file, with its header
   };
 
   static Result<std::unique_ptr<ManifestReader>> open(FileSystem& files, std::string path);
@@ -57,6 +60,7 @@ class ManifestReader {
   const std::string path_;
   const uint64_t file_bytes_;
   ManifestHeader header_;
+  const Cipher* cipher_ = nullptr;
   uint64_t offset_ = 0;
   uint64_t torn_bytes_ = 0;
   std::string payload_;

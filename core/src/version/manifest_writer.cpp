@@ -16,12 +16,14 @@ ManifestWriter::~ManifestWriter() = default;
 Result<std::unique_ptr<ManifestWriter>> ManifestWriter::create(FileSystem& files,
                                                                const std::string& directory,
                                                                uint64_t number,
-                                                               std::string_view first_payload) {
+                                                               std::string_view first_payload,
+                                                               KeyId key) {
   const std::string path = manifest_path(directory, number);
   KVHOST_TRY_ASSIGN(auto file, files.create(path));
-  const std::string header = encode_manifest_header(number);
+  const std::string header = encode_manifest_header(number, key);
   KVHOST_TRY(file->append(header));
   std::unique_ptr<ManifestWriter> writer(new ManifestWriter(std::move(file), path, number));
+  writer->cipher_ = known_cipher(key);
   writer->bytes_ = header.size();
   KVHOST_TRY(writer->add(first_payload));
   return writer;
@@ -29,6 +31,11 @@ Result<std::unique_ptr<ManifestWriter>> ManifestWriter::create(FileSystem& files
 
 Status ManifestWriter::add(std::string_view payload) {
   KVHOST_TRY(failure_);
+  std::string encrypted;
+  if (cipher_ != nullptr) {
+    encryptor_.append(encrypted, *cipher_, payload);
+    payload = encrypted;
+  }
   if (payload.size() > UINT32_MAX) {
     return {StatusCode::TOO_LARGE, path_ +
                                        ": an edit is too large: expected less than 4 GiB, found " +

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "encryption/record_cipher.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/result.hpp"
 
@@ -22,7 +23,8 @@ class ManifestWriter {
   static Result<std::unique_ptr<ManifestWriter>> create(FileSystem& files,
                                                         const std::string& directory,
                                                         uint64_t number,
-                                                        std::string_view first_payload);
+                                                        std::string_view first_payload,
+                                                        KeyId key);
   ~ManifestWriter();
 
   // Appends a record and syncs.
@@ -36,6 +38,8 @@ class ManifestWriter {
   std::unique_ptr<WritableFile> file_;
   const std::string path_;
   const uint64_t number_;
+  const Cipher* cipher_ = nullptr;
+  RecordEncryptor encryptor_;
   uint64_t bytes_ = 0;
   Status failure_;
 };

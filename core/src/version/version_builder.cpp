@@ -179,6 +179,7 @@ VersionEdit full_edit(const Version& version, const VersionState& state) {
   edit.policy_name = state.policy_name;
   edit.policy_state = state.policy_state;
   if (state.identity.id != 0) edit.identity = state.identity;
+  edit.logged_keys = state.encryption.logged_keys;
   return edit;
 }
 

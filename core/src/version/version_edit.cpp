@@ -52,6 +52,10 @@ class FieldWriter {
     begin();
     append_varint64(body_, file.run);
     append_file_metadata(body_, file.metadata);
+    if (file.metadata.key != kPlaintext) {
+      append_fixed64(body_, file.metadata.key);
+      return end(EditField::kAddedEncryptedFile);
+    }
     KVHOST_ASSERT(file.metadata.format_version <= 2, "a table format has no field in the MANIFEST");
     end(file.metadata.format_version == 2 ? EditField::kAddedFileV2 : EditField::kAddedFile);
   }
@@ -63,6 +67,12 @@ class FieldWriter {
     append_varint64(body_, value.incarnations.size());
     for (const uint64_t incarnation : value.incarnations) append_fixed64(body_, incarnation);
     end(EditField::kIdentity);
+  }
+  void logged_key(KeyId key, uint64_t index) {
+    begin();
+    append_fixed64(body_, key);
+    append_varint64(body_, index);
+    end(EditField::kLoggedKey);
   }
   std::string take() { return std::move(out_); }
 
@@ -109,6 +119,7 @@ std::string describe_file(const AddedFile& added) {
   }
   text += " created " + std::to_string(file.created_at_ms) + " codec ";
   text += codec_name(file.codec);
+  if (file.key != kPlaintext) text += " key " + key_id_text(file.key);
   return text;
 }
 
@@ -156,6 +167,7 @@ std::string VersionEdit::encode() const {
   for (const AddedFile& file : added_files) out.added_file(file);
   if (identity) out.identity(*identity);
   out.number(EditField::kHistoryFloor, history_floor);
+  for (const auto& [key, index] : logged_keys) out.logged_key(key, index);
   return out.take();
 }
 
@@ -184,7 +196,15 @@ std::vector<std::string> VersionEdit::describe() const {
   for (const AddedFile& file : added_files) lines.push_back(describe_file(file));
   if (identity) lines.push_back(describe_identity(*identity));
   number("history_floor", history_floor);
+  for (const auto& [key, index] : logged_keys) {
+    lines.push_back("logged_key " + key_id_text(key) + " index " + std::to_string(index));
+  }
   return lines;
+}
+
+bool VersionState::is_of_other_log(const ReplicationPosition& position) const {
+  return !replication.strategy.empty() && (position.strategy != replication.strategy ||
+                                           position.incarnation != replication.incarnation);
 }
 
 void VersionState::apply(const VersionEdit& edit) {
@@ -199,6 +219,13 @@ void VersionState::apply(const VersionEdit& edit) {
   log_time_ms = raise(log_time_ms, edit.log_time_ms);
   if (edit.log_start) log_start = std::max(log_start, *edit.log_start);
   if (edit.log_durable) log_durable = std::max(log_durable, *edit.log_durable);
+  if (edit.replication && is_of_other_log(*edit.replication)) {
+    // The keys stay, because they show that files may be encrypted.
+    for (auto& [key, index] : encryption.logged_keys) index = 0;
+  }
+  for (const auto& [key, index] : edit.logged_keys) {
+    encryption.logged_keys[key] = std::max(encryption.logged_keys[key], index);
+  }
   if (edit.replication) replication = *edit.replication;
   if (edit.policy_name) policy_name = *edit.policy_name;
   if (edit.policy_state) policy_state = *edit.policy_state;

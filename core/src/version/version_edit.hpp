@@ -66,6 +66,8 @@ struct VersionEdit {
   // The tables have every version from this one on. A MANIFEST that the running engine did not
   // write lacks it, and the history's files are then discarded.
   std::optional<SequenceNumber> history_floor;
+  // Each raises the index of its key.
+  LoggedKeys logged_keys;
 
   // The usual flush: the newest run of level 0, made of one table.
   void add_level0_run(uint64_t run_id, FileMetadata metadata);
@@ -90,7 +92,11 @@ struct VersionState {
   std::string policy_state;
   DatabaseIdentity identity;
   std::optional<SequenceNumber> history_floor;
+  // No edit sets the write key, which is in the MANIFEST's header.
+  EncryptionState encryption;
 
+  // Whether the indexes of `position` belong to another log than those that are recorded here.
+  bool is_of_other_log(const ReplicationPosition& position) const;
   // Takes over what `edit` sets. Numbers and times never go back, but for reserved_sequence, which
   // goes back no further than last_sequence.
   void apply(const VersionEdit& edit);

@@ -3,6 +3,7 @@
 #include "base/coding.hpp"
 #include "version/file_metadata_coding.hpp"
 #include "version/version_edit.hpp"
+#include "sstable/table_options.hpp"
 #include "version/version_edit_fields.hpp"
 
 namespace kvhost::engine {
@@ -101,15 +102,26 @@ Status decode_field(EditField field, Decoder& in, VersionEdit& edit) {
       break;
     }
     case EditField::kAddedFile:
-    case EditField::kAddedFileV2: {
+    case EditField::kAddedFileV2:
+    case EditField::kAddedEncryptedFile: {
       const uint64_t run = in.varint64();
       KVHOST_TRY_ASSIGN(FileMetadata metadata, decode_file_metadata(in));
       metadata.format_version = field == EditField::kAddedFileV2 ? 2 : 1;
+      if (field == EditField::kAddedEncryptedFile) {
+        metadata.format_version = kEncryptedTableFormatVersion;
+        metadata.key = in.fixed64();
+        if (in.ok() && metadata.key == kPlaintext) return malformed(field, "the key id is 0");
+      }
       edit.added_files.push_back({run, std::move(metadata)});
       break;
     }
     case EditField::kIdentity: {
       KVHOST_TRY_ASSIGN(edit.identity, decode_identity(in));
+      break;
+    }
+    case EditField::kLoggedKey: {
+      const KeyId key = in.fixed64();
+      edit.logged_keys[key] = in.varint64();
       break;
     }
     case EditField::kHistoryFloor:

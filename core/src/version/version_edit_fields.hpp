@@ -26,6 +26,9 @@ enum class EditField : uint64_t {
   // Like kAddedFile, for a table of format 2. Tables are opened at their first use, so only this
   // number keeps an earlier release from starting on data that it cannot read.
   kAddedFileV2 = 14,
+  // Like kAddedFile, followed by the key id of a table of format 3.
+  kAddedEncryptedFile = 15,
+  kLoggedKey = 16,
   kIdentity = 128,
   kHistoryFloor = 129,
 };

@@ -32,6 +32,31 @@ DatabaseIdentity VersionSet::identity() const {
   return state_.identity;
 }
 
+EncryptionState VersionSet::encryption() const {
+  const MutexLock lock(current_mutex_);
+  return state_.encryption;
+}
+
+Status VersionSet::set_key(KeyId key, uint64_t applied_index) {
+  const MutexLock lock(edit_mutex_);
+  const KeyId old_key = write_key();
+  if (key == old_key) return {};
+  KVHOST_TRY(status());
+  // This stays true if the switch fails, and the old key is then still the write key.
+  note_logged_key(old_key, applied_index);
+  KVHOST_TRY(begin_manifest({key, encryption().logged_keys}));
+  const MutexLock current_lock(current_mutex_);
+  state_.encryption.write_key = key;
+  write_key_.store(key, std::memory_order_release);
+  return {};
+}
+
+void VersionSet::note_logged_key(KeyId key, uint64_t index) {
+  const MutexLock lock(current_mutex_);
+  uint64_t& last = state_.encryption.logged_keys[key];
+  last = std::max(last, index);
+}
+
 Status VersionSet::status() const {
   const MutexLock lock(current_mutex_);
   return failure_;
@@ -53,6 +78,13 @@ Result<VersionPtr> VersionSet::log_and_apply(const EditMaker& make_edit) {
   }
   edit.next_file_number = next_file_number_.load();
   edit.next_run_id = next_run_id_.load();
+  if (edit.replication) {
+    const MutexLock current_lock(current_mutex_);
+    if (!state_.is_of_other_log(*edit.replication)) {
+      edit.logged_keys.insert(state_.encryption.logged_keys.begin(),
+                              state_.encryption.logged_keys.end());
+    }
+  }
   Result<AppliedEdit> applied = apply_edit(*base, edit, obsolete_files_);
   if (!applied) return applied.error().with_context("a change to the LSM tree was rejected");
 
@@ -114,16 +146,22 @@ VersionState VersionSet::state_now() const {
 }
 
 Status VersionSet::switch_manifest() {
+  const Status begun = begin_manifest(encryption());
+  // The old one is still good, unless it has failed or CURRENT may name the new one.
+  return manifest_ != nullptr && status().is_ok() ? Status::ok() : begun;
+}
+
+Status VersionSet::begin_manifest(const EncryptionState& encryption) {
   const uint64_t number = new_file_number();
   VersionEdit whole = full_edit(*current(), state_now());
   whole.history_floor = state().history_floor;
+  whole.logged_keys = encryption.logged_keys;
   const std::string payload = whole.encode();
-  auto fresh = ManifestWriter::create(files_, directory_, number, payload);
+  auto fresh = ManifestWriter::create(files_, directory_, number, payload, encryption.write_key);
   if (!fresh) {
-    // The old one is still good, unless it was its failure that brought us here.
     static_cast<void>(files_.remove(manifest_path(directory_, number)));
     logger_.log(LogLevel::kWarning, "cannot create a new MANIFEST: " + fresh.error().to_string());
-    return manifest_ != nullptr && status().is_ok() ? Status::ok() : fresh.error();
+    return fresh.error();
   }
   if (Status switched = switch_current(files_, directory_, number); !switched.is_ok()) {
     // Either may be current after a crash. They say the same, as long as neither is written to.
@@ -179,7 +217,8 @@ Status write_database_manifest(FileSystem& files, const std::string& directory,
   VersionState copy = state;
   const uint64_t number = copy.next_file_number++;
   KVHOST_TRY_ASSIGN(const auto writer, ManifestWriter::create(files, directory, number,
-                                                              full_edit(version, copy).encode()));
+                                                              full_edit(version, copy).encode(),
+                                                              state.encryption.write_key));
   return switch_current(files, directory, number);
 }
 

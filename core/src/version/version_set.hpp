@@ -6,7 +6,8 @@
 // Lifetime:  holds the directory's lock while it lives. Versions may outlive it: tables that become
 //            obsolete then stay on disk until the next open.
 // Errors:    open(): LOCKED, CORRUPTION (names file, offset, expected, found and the repair
-//            command), FORMAT_UNSUPPORTED, IO_ERROR, NO_SPACE. log_and_apply(): what the maker of
+//            command), FORMAT_UNSUPPORTED, IO_ERROR, NO_SPACE, ENCRYPTION_KEY_MISSING (before any
+//            file changes). log_and_apply(): what the maker of
 //            the edit returned; CORRUPTION when the edit breaks an invariant of Version; a failed
 //            write or sync, which then stays in force (status()) until resume() has succeeded.
 // Format:    docs/formats/manifest.md
@@ -61,6 +62,15 @@ class VersionSet {
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
   VersionState state() const;
   DatabaseIdentity identity() const;
+  EncryptionState encryption() const;
+  // The key of every new file. The process has it.
+  KeyId write_key() const { return write_key_.load(std::memory_order_acquire); }
+
+  // Switches to a MANIFEST with this key. The strategy's log may have the old one up to
+  // `applied_index`. After an error, the write key is the old one.
+  Status set_key(KeyId key, uint64_t applied_index);
+  // Notes a batch with another key than the write key. The next edit with a position records it.
+  void note_logged_key(KeyId key, uint64_t index);
 
   // Numbers that were never used before, across crashes too.
   uint64_t new_file_number() { return next_file_number_.fetch_add(1); }
@@ -102,6 +112,8 @@ class VersionSet {
   VersionState state_now() const;
   // Writes everything to a new MANIFEST and switches to it.
   Status switch_manifest() KVHOST_REQUIRES(edit_mutex_);
+  // The same with other keys. It also fails if the old MANIFEST stays in use.
+  Status begin_manifest(const EncryptionState& encryption) KVHOST_REQUIRES(edit_mutex_);
   Status append(const std::string& payload) KVHOST_REQUIRES(edit_mutex_);
   Status remember_failure(Status failure);
   void publish(VersionPtr version, const VersionEdit& edit);
@@ -133,6 +145,7 @@ class VersionSet {
   VersionState state_ KVHOST_GUARDED_BY(current_mutex_);
   Status failure_ KVHOST_GUARDED_BY(current_mutex_);
   std::atomic<uint64_t> generation_{0};
+  std::atomic<KeyId> write_key_{kPlaintext};  // as in state_
 };
 
 // Writes a new database's MANIFEST and CURRENT into `directory`, which holds none: the whole of

@@ -3,6 +3,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "encryption/stored_keys.hpp"
 #include "file/passing_error.hpp"
 #include "kvhost/shell_text.hpp"
 #include "version/database_directory.hpp"
@@ -71,6 +72,7 @@ Status VersionSet::recover() {
   if (const Status replayed = replay(path); !replayed.is_ok()) {
     return with_remedy(replayed, directory_);
   }
+  KVHOST_TRY(check_keys_to_open(files_, directory_, *current(), state()));
   KVHOST_TRY(make_subdirectories(files_, directory_));
   return with_remedy(check_tables(), directory_);
 }
@@ -86,6 +88,10 @@ Status VersionSet::replay(const std::string& manifest) {
     return {StatusCode::CORRUPTION, manifest + " at offset 16: expected the number " +
                                         std::to_string(expected_number) + ", found " +
                                         std::to_string(reader->header().number)};
+  }
+  {
+    const MutexLock lock(current_mutex_);
+    write_key_ = state_.encryption.write_key = reader->header().key;
   }
   std::size_t records = 0;
   while (true) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "kvhost/engine/change_history.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/history_files.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/engine/iterator.hpp"
@@ -147,6 +148,8 @@ struct ReplicationPosition {
 struct OrderedBatch {
   uint64_t now_ms = 0;
   std::string_view bytes;  // WriteBatch::bytes()
+  // The key that the batch has in the strategy's log, if it is a client's; see LoggedKeys.
+  std::optional<KeyId> logged_key{};
 };
 
 struct Range {
@@ -166,7 +169,8 @@ class Engine {
  public:
   // Opens the database in `directory`, or makes one where there is none (a directory with other
   // files in it is refused). Recovers what the log holds.
-  // Errors: LOCKED, CORRUPTION (with the repair command), FORMAT_UNSUPPORTED, IO_ERROR, NO_SPACE.
+  // Errors: LOCKED, CORRUPTION (with the repair command), FORMAT_UNSUPPORTED, IO_ERROR, NO_SPACE,
+  // and ENCRYPTION_KEY_MISSING, after which no file has changed.
   static Result<std::unique_ptr<Engine>> open(const std::string& directory, Options options,
                                               Environment environment);
   virtual ~Engine() = default;
@@ -310,6 +314,18 @@ class Engine {
   // wait for the disk. write() does this by itself. With `memory_only`, it does not wait, and looks
   // only at the first few hundred keys. A failed read is left for the write to report.
   virtual Prefetched prefetch(const WriteBatch& /*batch*/, bool /*memory_only*/) { return {}; }
+
+  // Durably makes `key`, a result of add_key() or kPlaintext, the key of all that is written from
+  // now on. The older tables are rewritten in the background, also after a restart, and the older
+  // history expires as usual. After an error, repeat the call. Once it has been given a key, the
+  // database cannot be opened by a release before 0.6.0.
+  virtual Status set_key(KeyId /*key*/) {
+    return {StatusCode::NOT_SUPPORTED, "this engine does not support encryption"};
+  }
+  // Does not touch the disk.
+  virtual EncryptionState encryption() { return {}; }
+  // A key that is not listed is no longer needed to open the database. It reads file headers.
+  virtual Result<KeyUsage> key_usage() { return KeyUsage(); }
 
  protected:
   static Status no_history() {

@@ -7,8 +7,9 @@
 //
 // Threads:   any.
 // Errors:    LOCKED (a node has it open), INVALID_ARGUMENT (no database there), CONFLICT (the
-//            target exists), IO_ERROR, NO_SPACE. After an error the target does not exist; what was
-//            begun of it, .TARGET.unfinished, is removed now or by the next attempt.
+//            target exists), ENCRYPTION_KEY_MISSING, IO_ERROR, NO_SPACE. After an error the target
+//            does not exist; what was begun of it, .TARGET.unfinished, is removed now or by the next
+//            attempt.
 #pragma once
 
 #include <cstdint>

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,7 @@ struct StateFile {
 struct StateManifest {
   ReplicationPosition position;
   std::vector<StateFile> files;
+  std::set<KeyId> keys{};  // that the receiver needs, without kPlaintext
 
   uint64_t bytes() const {
     uint64_t sum = 0;
