@@ -45,7 +45,7 @@ Result<JournalRecord> decode_journal_record(std::string_view bytes) {
 std::string encode_journal_meta(const JournalMeta& meta) {
   std::string bytes(kJournalMetaMagic);
   append_fixed32(bytes, kJournalMetaVersion);
-  const bool has_durable = meta.durable > LogPosition{};
+  const bool has_durable = meta.durable > LogPosition{} || meta.erased_through != 0;
   append_fixed32(bytes, static_cast<uint32_t>(meta.values.size() + (has_durable ? 1 : 0)));
   append_fixed64(bytes, meta.first);
   append_fixed64(bytes, meta.start.segment);
@@ -55,6 +55,7 @@ std::string encode_journal_meta(const JournalMeta& meta) {
     std::string position;
     append_fixed64(position, meta.durable.segment);
     append_fixed64(position, meta.durable.offset);
+    if (meta.erased_through != 0) append_fixed64(position, meta.erased_through);
     append_length_prefixed(bytes, "");
     append_length_prefixed(bytes, position);
   }
@@ -103,6 +104,7 @@ Result<JournalMeta> decode_journal_meta(std::string_view bytes) {
     if (const auto position = meta.values.extract(std::string())) {
       Decoder numbers(position.mapped());
       meta.durable = {numbers.fixed64(), numbers.fixed64()};
+      if (numbers.remaining() != 0) meta.erased_through = numbers.fixed64();
     }
     return meta;
   }

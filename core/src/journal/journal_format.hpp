@@ -50,6 +50,8 @@ struct JournalMeta {
   std::map<std::string, std::string, std::less<>> values;
   // The log was durable up to here. Updated once per segment, so that a missing one is noticed.
   LogPosition durable = {};
+  // No file has a trace of the entries up to this index.
+  uint64_t erased_through = 0;
 };
 
 std::string encode_journal_meta(const JournalMeta& meta);

@@ -384,6 +384,8 @@ void JournalImpl::note_cut(uint64_t index) {
   tail_.drop_above(index);
   written_last_ = std::min(written_last_, index);
   last_ = std::min(last_, index);
+  // The entries that replace these will be written to the clean segment.
+  if (index < erasure_.index) erasure_.clean_segment = 0;
 }
 
 void JournalImpl::refuse_rest(const Status& cause, Changes& changes, std::size_t written) {

@@ -37,6 +37,7 @@ class JournalImpl final : public Journal {
   Result<JournalSlice> read(uint64_t from, uint64_t max_bytes) override;
   Status truncate_before(uint64_t index) override;
   Status truncate_after(uint64_t index) override;
+  Result<uint64_t> erase_through(uint64_t index) override;
   Status put_meta(std::string_view name, std::string_view value) override;
   std::optional<std::string> get_meta(std::string_view name) const override;
   uint64_t disk_bytes() const override { return log_ == nullptr ? 0 : log_->usage().bytes; }
@@ -52,6 +53,11 @@ class JournalImpl final : public Journal {
     uint64_t bytes() const { return block ? block->bytes.size() : record.size(); }
   };
   using Changes = std::vector<Change>;
+  // An erasure in flight, which journal_erase.cpp explains. A restart begins it again.
+  struct Erasure {
+    uint64_t index = 0;          // 0: there is none
+    uint64_t clean_segment = 0;  // the first one without a trace of the entries; 0: none yet
+  };
 
   void stop_threads();
   Status check_open() const KVHOST_REQUIRES(mutex_);
@@ -75,9 +81,17 @@ class JournalImpl final : public Journal {
   void want_spare() KVHOST_REQUIRES(mutex_);
   void want_release() KVHOST_REQUIRES(mutex_);
   void run_keeper();
-  void release_segments();
+  Status release_segments() KVHOST_REQUIRES(meta_mutex_);
   void note_closed();
   Status store_meta(const JournalMeta& meta) KVHOST_REQUIRES(meta_mutex_);
+
+  // Erasure.
+  Erasure erasure() const;
+  Status repeat_start(const std::function<Status()>& on_writer) KVHOST_REQUIRES(meta_mutex_);
+  Status begin_clean_segment() KVHOST_REQUIRES(meta_mutex_);
+  Status rotate_for_erasure();
+  Status remove_unclean_segments(LogPosition start) KVHOST_REQUIRES(meta_mutex_);
+  Result<uint64_t> confirm_erasure() KVHOST_REQUIRES(meta_mutex_);
 
   FileSystem& files_;
   const std::string directory_;
@@ -102,6 +116,7 @@ class JournalImpl final : public Journal {
   LogPosition noted_durable_ KVHOST_GUARDED_BY(mutex_);
   LogPosition last_durable_ KVHOST_GUARDED_BY(mutex_);
   Status failure_ KVHOST_GUARDED_BY(mutex_);
+  Erasure erasure_ KVHOST_GUARDED_BY(mutex_);
   bool is_closing_ KVHOST_GUARDED_BY(mutex_) = false;
 
   CondVar keeping_;

@@ -125,7 +125,14 @@ void JournalImpl::run_keeper() {
     const bool spare = std::exchange(wants_spare_, false) && !keeper_ends_;
     lock.unlock();
     // Released segments become spares, so they go first.
-    if (release) release_segments();
+    if (release) {
+      MutexLock meta_lock(meta_mutex_);
+      const Status released = meta_failure_.is_ok() ? release_segments() : Status::ok();
+      if (!released.is_ok()) {
+        logger_.log(LogLevel::kWarning,
+                    directory_ + ": cannot remove obsolete segments: " + released.to_string());
+      }
+    }
     if (spare && log_->needs_spare()) {
       // Without one the next segment is made when it is needed; that attempt tells the error.
       static_cast<void>(log_->prepare_spare());
@@ -152,9 +159,7 @@ void JournalImpl::note_closed() {
   }
 }
 
-void JournalImpl::release_segments() {
-  MutexLock meta_lock(meta_mutex_);
-  if (!meta_failure_.is_ok()) return;
+Status JournalImpl::release_segments() {
   JournalMeta meta;
   {
     MutexLock lock(mutex_);
@@ -171,12 +176,10 @@ void JournalImpl::release_segments() {
                     "the journal removes segments that META may still name");
       released_segment_ = meta.start.segment;
     }
+    KVHOST_TRY(remove_unclean_segments(meta.start));
     released = log_->release_before(meta.start);
   }
-  if (!released.is_ok()) {
-    logger_.log(LogLevel::kWarning,
-                directory_ + ": cannot remove obsolete segments: " + released.to_string());
-  }
+  return released;
 }
 
 }  // namespace kvhost::engine

@@ -92,6 +92,11 @@ class Journal {
   virtual Status truncate_before(uint64_t index) = 0;
   // Entries above `index` never were; durable at return. `index` is at least first() - 1.
   virtual Status truncate_after(uint64_t index) = 0;
+  // Removes every trace of the entries up to `index` from the files, and returns the highest index
+  // for which that is complete and durable. It completes once truncate_before() has released all
+  // entries that the journal held at the first call, so repeat both calls until then. It waits for
+  // the disk. After NO_SPACE, appends continue, and a later call resumes.
+  virtual Result<uint64_t> erase_through(uint64_t index) = 0;
 
   // A small value by name, durable at return; after an error the old one or the new one is there.
   virtual Status put_meta(std::string_view name, std::string_view value) = 0;
