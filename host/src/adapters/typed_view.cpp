@@ -49,6 +49,7 @@ support::ClusterView from_typed_view(const Result<StrategyView>& given, uint64_t
   view.term = given->term;
   view.last_index = given->last_index;
   if (given->last_term != 0) view.last_term = given->last_term;
+  view.erased_through = given->erased_through;
   view.last_batch_index = given->last_batch_index;
   view.commit_index = given->commit_index;
   view.leader_commit_index = given->leader_commit_index;

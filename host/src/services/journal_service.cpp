@@ -193,6 +193,16 @@ void JournalService::fill_log_slots() {
                                   journal ? (*journal)->truncate_after(index) : journal.error());
     });
   };
+  table_.erase_through = [](void* self, uint64_t handle, uint64_t index, uint64_t* erased,
+                            kvh_error* error) noexcept -> int32_t {
+    return detail::guarded(error, "journal.erase_through", [&]() -> int32_t {
+      const auto journal = service_of(self).find(handle);
+      if (!journal) return detail::write_status(error, journal.error());
+      const auto complete = (*journal)->erase_through(index);
+      if (complete) *erased = *complete;
+      return detail::write_status(error, complete.status());
+    });
+  };
 }
 
 void JournalService::fill_value_slots() {

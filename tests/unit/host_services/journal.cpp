@@ -52,6 +52,17 @@ std::string held(const Journal& journal, uint64_t from) {
 
 }  // namespace
 
+TEST_CASE("a strategy erases entries") {
+  const Service host;
+  const auto journal = host.open();
+  REQUIRE(append(*journal, 1, "old").is_ok());
+  CHECK(journal->erase_through(1).value() == 0);
+  REQUIRE(append(*journal, 2, "new").is_ok());
+  REQUIRE(journal->truncate_before(2).is_ok());
+  CHECK(journal->erase_through(1).value() == 1);
+  CHECK(held(*journal, 2) == "2=new ");
+}
+
 TEST_CASE("a strategy appends, reads, cuts and stores values") {
   const Service host;
   const auto journal = host.open();

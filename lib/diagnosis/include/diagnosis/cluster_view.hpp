@@ -38,6 +38,7 @@ struct ClusterView {
   std::optional<std::string> term_text;  // of an older strategy whose terms are not numbers
   std::optional<uint64_t> last_index;
   std::optional<uint64_t> last_term;  // absent before ABI 1.5
+  uint64_t erased_through = 0;        // only for the host; the status section omits it
   uint64_t last_batch_index = 0;
   std::optional<uint64_t> commit_index;
   std::optional<uint64_t> leader_commit_index;
