@@ -22,7 +22,7 @@ add_library(kvhost_leader_follower_node STATIC
   node/apply_driver.cpp node/cluster_commands.cpp node/cluster_form.cpp node/cluster_life.cpp
   node/cluster_node.cpp node/cluster_status.cpp node/journal_driver.cpp node/link.cpp node/mesh.cpp
   node/options.cpp node/peer_filter.cpp node/plain_stream.cpp node/tls_stream.cpp node/transfers.cpp
-  node/connector.cpp node/stored_log.cpp node/work_thread.cpp)
+  node/connector.cpp node/erasure_driver.cpp node/stored_log.cpp node/work_thread.cpp)
 kvhost_unity(kvhost_leader_follower_node)
 target_compile_definitions(kvhost_leader_follower_node PUBLIC
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -45,6 +46,62 @@ bool eventually(const std::function<bool()>& is_so) {
 bool says(const std::string& text, const std::string& words) {
   return text.find(words) != std::string::npos;
 }
+
+void put(ReplicationUnderTest& strategy, const std::string& batch) {
+  const auto proposal = strategy.propose({batch});
+  REQUIRE(proposal->wait());
+  REQUIRE(proposal->status().to_string() == "ok");
+}
+
+bool journal_has(FakeHost& host, const std::string& batch) {
+  for (const auto& entry : host.journal().entries("leader-follower")) {
+    if (says(entry.payload, batch)) return true;
+  }
+  return false;
+}
+
+// A state machine whose calls can fail for lack of a key. Only one may exist at a time.
+struct KeylessMachine {
+  static inline std::atomic<bool> fails_reports;
+  static inline std::atomic<bool> fails_checkpoints;
+  static inline std::atomic<bool> fails_begin;
+  static inline std::atomic<bool> fails_commit;
+  static inline std::atomic<int> failures;
+  static inline std::atomic<int> aborts;
+  static inline const kvh_state_machine* real;
+
+  template <auto kSlot, std::atomic<bool>& kFails, typename... Arguments>
+  static int32_t call(Arguments... arguments) noexcept {
+    if (!kFails) return (real->*kSlot)(arguments...);
+    ++failures;
+    return kvhost::detail::write_error(std::get<kvh_error*>(std::tuple(arguments...)),
+                                       KVH_ENCRYPTION_KEY_MISSING, "key 00ab is missing");
+  }
+
+  KeylessMachine() {
+    fails_reports = fails_checkpoints = fails_begin = fails_commit = false;
+    failures = aborts = 0;
+    real = state.table();
+    table.peer_report = &call<&kvh_state_machine::peer_report, fails_reports>;
+    table.peer_answer = &call<&kvh_state_machine::peer_report, fails_reports>;
+    table.checkpoint_open = &call<&kvh_state_machine::checkpoint_open, fails_checkpoints>;
+    table.install_begin = &call<&kvh_state_machine::install_begin, fails_begin>;
+    table.install_commit = &call<&kvh_state_machine::install_commit, fails_commit>;
+    table.install_suspend = real->install_abort;
+    table.install_abort = [](void* self, uint64_t install) noexcept {
+      ++aborts;
+      real->install_abort(self, install);
+    };
+  }
+  void attach(ReplicationUnderTest& strategy) const {
+    Component& component = strategy.component();
+    REQUIRE(component.start().is_ok());
+    REQUIRE(component.table<kvh_replication>()->attach(component.self(), &table, nullptr) == KVH_OK);
+  }
+
+  FakeStateMachine state;
+  kvh_state_machine table = *state.table();
+};
 
 }  // namespace
 
@@ -184,4 +241,93 @@ TEST_CASE("node: it reports a certificate without its id, and no reload loses th
   CHECK(strategy.component().reconfigure(files).is_ok());
   authority.issue(folder, "node7", "127.0.0.1");
   CHECK(strategy.component().reconfigure(files).code() == StatusCode::CONFIG_ERROR);
+}
+
+TEST_CASE("node: it erases an idle log once, and keeps later entries after a restart") {
+  FakeHost host;
+  FakeStateMachine machine;
+  uint64_t index = 0;
+  {
+    auto strategy = make(host);
+    REQUIRE(strategy.attach(machine).is_ok());
+    put(strategy, "plain");
+    machine.make_durable();
+    CHECK(journal_has(host, "plain"));
+    index = machine.applied().index;
+    machine.set_erase_through(index);
+    REQUIRE(eventually([&] { return strategy.view()->erased_through == index; }));
+    CHECK_FALSE(journal_has(host, "plain"));
+    put(strategy, "encrypted");
+    machine.make_durable();
+  }
+  auto strategy = make(host);
+  REQUIRE(strategy.attach(machine).is_ok());
+  REQUIRE(eventually([&] { return strategy.view()->erased_through == index; }));
+  std::this_thread::sleep_for(std::chrono::milliseconds(1200));  // one interval between cuts
+  CHECK(journal_has(host, "encrypted"));
+  CHECK(machine.faults().empty());
+}
+
+TEST_CASE("node: a batch with a missing key is an obstacle, and not corruption") {
+  FakeHost host;
+  FakeStateMachine machine;
+  {
+    auto strategy = make(host);
+    REQUIRE(strategy.attach(machine).is_ok());
+    put(strategy, "first");
+    machine.fail_apply(KVH_ENCRYPTION_KEY_MISSING);
+    const auto proposal = strategy.propose({"secret"});
+    REQUIRE(proposal->wait());
+    CHECK(proposal->status().code() == StatusCode::OUTCOME_UNKNOWN);
+    REQUIRE(eventually([&] { return !strategy.view()->obstacle.empty(); }));
+    CHECK(strategy.view()->corruption.empty());
+  }
+  CHECK(journal_has(host, "secret"));
+  CHECK_FALSE(host.logged("secret"));
+  const kvhost::Status replayed = LeaderFollower::replay_log("data", host.journal().table(),
+                                                             kvhost::StateMachine(machine.table()));
+  CHECK(replayed.code() == StatusCode::ENCRYPTION_KEY_MISSING);
+}
+
+TEST_CASE("node: a new member joins by itself once a missing key has been added") {
+  std::atomic<bool>* const fails =
+      GENERATE(&KeylessMachine::fails_reports, &KeylessMachine::fails_checkpoints,
+               &KeylessMachine::fails_begin, &KeylessMachine::fails_commit);
+  const bool is_on_leader = fails == &KeylessMachine::fails_checkpoints;
+  KeylessMachine keyless;
+  FakeStateMachine other;
+  *fails = true;
+  FakeHost first_host;
+  FakeHost second_host;
+  second_host.node().node_id = kvhost::detail::to_bytes("node2");
+  auto follower = make(second_host, {{"leader", "node1"},
+                                     {"peers[0].id", "node1"},
+                                     {"peers[0].address", "127.0.0.1:1"}});
+  if (is_on_leader) REQUIRE(follower.attach(other).is_ok());
+  if (!is_on_leader) keyless.attach(follower);
+  auto leader = make(first_host, {{"leader", "node1"},
+                                  {"peers[0].id", "node2"},
+                                  {"peers[0].address", follower.view()->address}});
+  if (is_on_leader) keyless.attach(leader);
+  if (!is_on_leader) REQUIRE(leader.attach(other).is_ok());
+
+  REQUIRE(eventually([] { return KeylessMachine::failures >= 2; }));
+  if (!is_on_leader) {
+    CHECK(eventually([&] { return says(leader.view()->peers.at(0).problem, "key 00ab"); }));
+  }
+  if (fails == &KeylessMachine::fails_begin) {
+    CHECK(eventually([&] { return says(follower.view()->obstacle, "key 00ab"); }));
+    CHECK(KeylessMachine::failures < 8);
+  }
+  CHECK(leader.view()->corruption.empty());
+  CHECK(follower.view()->corruption.empty());
+  CHECK(KeylessMachine::aborts == 0);
+
+  *fails = false;
+  REQUIRE(eventually([&] { return keyless.state.installs() + other.installs() == 1; }));
+  CHECK(eventually([&] {
+    return follower.view()->obstacle.empty() && leader.view()->obstacle.empty() &&
+           leader.view()->peers.at(0).problem.empty();
+  }));
+  put(leader, "batch");
 }

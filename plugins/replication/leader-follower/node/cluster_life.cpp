@@ -179,6 +179,7 @@ void ClusterNode::make_parts() {
                                [this, on_loop](bool is_full) {
                                  on_loop([this, is_full] { is_journal_full_ = is_full; });
                                }});
+  erasure_ = std::make_unique<ErasureDriver>(loop_, *replica_, *journal_driver_, machine_, log_);
   applies_ = std::make_unique<ApplyDriver>(
       machine_, ApplyDriver::Callbacks{[this, on_loop](uint64_t index) {
                                          on_loop([this, index] {
@@ -328,6 +329,7 @@ void ClusterNode::stop() {
   }
   transfers_.reset();
   mesh_.reset();
+  erasure_.reset();
   journal_driver_.reset();
   applies_.reset();
   journal_.reset();

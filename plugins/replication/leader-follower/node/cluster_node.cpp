@@ -386,6 +386,7 @@ void ClusterNode::tick() {
   const Nanos time = now();
   replica_->tick(time, actions_);
   transfers_->tick();
+  if (failure_.is_ok()) erasure_->tick(time);
   expire_commands(time);
   advance_forms();
   for (auto& owner : owners_) {
@@ -407,9 +408,10 @@ void ClusterNode::tick() {
 void ClusterNode::fail(const Status& why) {
   if (!failure_.is_ok()) return;
   log_.error("this node has stopped participating in the cluster: " + why.message());
-  failure_ =
-      Status(why.code() == StatusCode::CORRUPTION ? StatusCode::CORRUPTION : StatusCode::READ_ONLY,
-             "replication has stopped on this node: " + why.message());
+  const bool keeps_code =
+      why.code() == StatusCode::CORRUPTION || why.code() == StatusCode::ENCRYPTION_KEY_MISSING;
+  failure_ = Status(keeps_code ? why.code() : StatusCode::READ_ONLY,
+                    "replication has stopped on this node: " + why.message());
   mesh_->drop_all(Status(StatusCode::CONNECTION_FAILED, "this node has failed"));
   mesh_->close();
   refuse_all(failure_);

@@ -28,6 +28,7 @@
 #include "kvhost/journal.hpp"
 #include "kvhost/replication.hpp"
 #include "node/apply_driver.hpp"
+#include "node/erasure_driver.hpp"
 #include "node/journal_driver.hpp"
 #include "node/mesh.hpp"
 #include "node/options.hpp"
@@ -158,6 +159,7 @@ class ClusterNode {
   std::unique_ptr<Journal> journal_;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<JournalDriver> journal_driver_;
+  std::unique_ptr<ErasureDriver> erasure_;
   std::unique_ptr<ApplyDriver> applies_;
   std::unique_ptr<Mesh> mesh_;
   std::unique_ptr<Transfers> transfers_;

@@ -16,7 +16,8 @@ const char* role_name(uint32_t role) {
   return kNames[role];
 }
 
-json::object peer_json(const Replica& replica, const Member& member, const Mesh& mesh) {
+json::object peer_json(const Replica& replica, const Member& member, const Mesh& mesh,
+                       const Transfers& transfers) {
   json::object one{{"id", member.id}, {"address", member.address}};
   const auto at = replica.peers().find(member.key());
   const bool is_connected = at != replica.peers().end() && at->second.is_up;
@@ -34,7 +35,9 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
   } else if (is_connected && at->second.is_newcomer()) {
     one["state"] = "joining";
   }
-  if (!is_connected) one["problem"] = mesh.problem_of(member.id);
+  const std::string problem =
+      is_connected ? transfers.problem_of(member.key()) : mesh.problem_of(member.id);
+  if (!is_connected || !problem.empty()) one["problem"] = problem;
   return one;
 }
 
@@ -75,22 +78,27 @@ void ClusterNode::refresh_view() {
   view["snapshots_sent"] = transfers_->sent();
   view["snapshots_received"] = transfers_->received();
   StrategyView typed = view_of(replica, last_view_);
+  typed.erased_through = erasure_->erased_through();
+  if (std::string key = transfers_->obstacle(); !key.empty()) typed.obstacle = std::move(key);
   std::string obstacle = failure_.is_ok() ? typed.obstacle : failure_.message();
   typed.address = mesh_->address();
   for (StrategyView::Peer& peer : typed.peers) {
-    if (!peer.is_connected) peer.problem = mesh_->problem_of(peer.id);
+    peer.problem =
+        peer.is_connected ? transfers_->problem_of(node_key(peer.id)) : mesh_->problem_of(peer.id);
   }
   typed.cluster = options_.cluster_id;
   view["serves_reads"] = typed.serves_reads = obstacle.empty();
   if (obstacle.empty()) obstacle = check_room().message();
   typed.obstacle = obstacle;
-  if (!failure_.is_ok()) typed.corruption = failure_.message();
+  if (!failure_.is_ok() && failure_.code() != StatusCode::ENCRYPTION_KEY_MISSING) {
+    typed.corruption = failure_.message();
+  }
   if (!obstacle.empty()) view["obstacle"] = obstacle;
   if (replica.role() == Role::kLeader) view["lacks_quorum"] = replica.lacks_quorum(last_view_);
   if (replica.is_corrupt()) view["corruption"] = replica.corruption().message();
   json::array peers;
   for (const auto& member : replica.targets()) {
-    peers.push_back(peer_json(replica, member, *mesh_));
+    peers.push_back(peer_json(replica, member, *mesh_, *transfers_));
   }
   view["peers"] = std::move(peers);
   if (json::array rivals = rivals_.to_json(last_view_); !rivals.empty())

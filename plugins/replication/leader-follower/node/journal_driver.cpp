@@ -261,6 +261,16 @@ void JournalDriver::read(const LogRead& request,
   });
 }
 
+void JournalDriver::erase_through(uint64_t index, std::function<void(Result<bool>)> done) {
+  // It does not count in queued_, because appends need not wait for it.
+  thread_.post([this, index, done = std::move(done)] {
+    const auto wanted = static_cast<uint64_t>(static_cast<int64_t>(index) + offset_);
+    const Result<uint64_t> erased = journal_.erase_through(wanted);
+    if (!erased) return done(erased.error());
+    done(*erased >= wanted);
+  });
+}
+
 void JournalDriver::stop() {
   reader_.stop();
   thread_.stop();

@@ -50,6 +50,9 @@ class JournalDriver {
   void submit(JournalOp op);
   // `done` gets no entries if a retry may help, and an error if it cannot.
   void read(const LogRead& request, std::function<void(std::vector<Entry>, Status)> done);
+  // Advances the erasure of the entries up to the log index `index`. `done` learns whether it is
+  // complete.
+  void erase_through(uint64_t index, std::function<void(Result<bool>)> done);
   // Waits for everything that was submitted.
   void stop();
 

@@ -114,6 +114,7 @@ void Transfers::asked(NodeKey peer, CheckpointAsk ask) {
     return;
   }
   at->second.last_sign = node_.now();
+  peers_missing_keys_.erase(peer);
   ask.max_bytes = std::min(ask.max_bytes, kLargestPiece);
   at->second.asked_bytes += ask.max_bytes;
   node_.replica.checkpoint_moves(peer, at->second.asked_bytes, node_.now());
@@ -155,6 +156,10 @@ void Transfers::serve_asks(NodeKey peer, Sending& sending) {
 void Transfers::ended(NodeKey peer, const CheckpointEnd& end) {
   const auto at = sending_.find(peer);
   if (at == sending_.end() || at->second.transfer != end.transfer) return;
+  peers_missing_keys_.erase(peer);
+  if (end.status.code() == StatusCode::ENCRYPTION_KEY_MISSING && at->second.checkpoint) {
+    peers_missing_keys_[peer] = {end.status.message(), at->second.checkpoint->position.index};
+  }
   if (end.status.is_ok()) {
     ++sent_;
   } else {
@@ -181,6 +186,15 @@ bool Transfers::is_awaited(NodeKey peer) const {
   const auto at = node_.replica.peers().find(peer);
   return node_.replica.role() == Role::kLeader && at != node_.replica.peers().end() &&
          at->second.is_up && (at->second.awaits_checkpoint || at->second.is_rebuilding);
+}
+
+std::string Transfers::problem_of(NodeKey peer) const {
+  const auto at = peers_missing_keys_.find(peer);
+  if (at == peers_missing_keys_.end() || node_.replica.role() != Role::kLeader ||
+      node_.replica.match_index(peer) >= at->second.index) {
+    return {};
+  }
+  return "it cannot install a checkpoint: " + at->second.message;
 }
 
 // ---- receiving
@@ -225,7 +239,10 @@ void Transfers::offered(NodeKey from, CheckpointOffer offer) {
 }
 
 void Transfers::begun(const Result<uint64_t>& install) {
-  if (install) receiving_->install = *install;
+  if (install) {
+    receiving_->install = *install;
+    missing_key_.reset();
+  }
   if (auto next = std::move(receiving_->successor)) {
     supersede();
     return offered(next->first, std::move(next->second));
@@ -308,8 +325,7 @@ void Transfers::committed(const Status& status) {
   }
   if (!status.is_ok()) {
     log_.error("cannot install a checkpoint: " + status.message());
-    note_failure(done.from, status);
-    thread_.post([this, install = done.install] { machine_.install_abort(install); });
+    end_failed_install(done, status);
     return node_.replica.abandon_install(node_.actions());
   }
   ++received_;
@@ -340,11 +356,24 @@ void Transfers::give_up(const Status& why) {
   receiving_.reset();
   log_.warning("stopped receiving the checkpoint from " + node_.replica.name_of(lost.from) + ": " +
                why.message());
-  note_failure(lost.from, why);
   node_.send(lost.from, CheckpointEnd{lost.offer.transfer, why});
-  if (lost.install != 0) {
-    thread_.post([this, install = lost.install] { machine_.install_abort(install); });
-  }
+  end_failed_install(lost, why);
+}
+
+// The leader repeats its offer after a growing pause. A missing key leaves the received files
+// intact, so the next attempt reuses them.
+void Transfers::end_failed_install(const Receiving& failed, const Status& why) {
+  note_failure(failed.from, why);
+  const bool lacks_key = why.code() == StatusCode::ENCRYPTION_KEY_MISSING;
+  if (lacks_key) missing_key_ = MissingKey{why.message(), failed.offer.position.index};
+  if (failed.install == 0) return;
+  thread_.post([this, lacks_key, install = failed.install] {
+    lacks_key ? machine_.install_suspend(install) : machine_.install_abort(install);
+  });
+}
+
+std::string Transfers::obstacle() const {
+  return missing_key_ ? "this node cannot install a checkpoint: " + missing_key_->message : "";
 }
 
 // ---- time and the end
@@ -367,6 +396,11 @@ void Transfers::tick() {
   ask_more();
   // The files of an interrupted transfer are kept for as long as the node needs a checkpoint.
   const Replica& replica = node_.replica;
+  // Another leader's log may have reached back far enough.
+  if (missing_key_ && !replica.is_fresh() && !replica.is_corrupt() &&
+      replica.commit_index() >= missing_key_->index) {
+    missing_key_.reset();
+  }
   if (is_silent() && !replica.is_fresh() && !replica.is_rebuilding() &&
       replica.commit_index() >= receiving_->offer.position.index) {
     give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"));

@@ -53,6 +53,10 @@ class Transfers {
   uint64_t sent() const { return sent_; }
   uint64_t received() const { return received_; }
   bool is_receiving() const { return receiving_.has_value(); }
+  // The error of a missing encryption key that keeps this node, or a follower, from installing the
+  // checkpoint that it needs. Both are empty otherwise.
+  std::string obstacle() const;
+  std::string problem_of(NodeKey peer) const;
 
  private:
   struct Sending {
@@ -73,6 +77,10 @@ class Transfers {
     std::size_t writes_under_way = 0;
     bool is_committing = false;
   };
+  struct MissingKey {
+    std::string message;
+    uint64_t index = 0;  // of the checkpoint
+  };
   void opened(NodeKey peer, uint64_t transfer, Result<StateMachine::Checkpoint> checkpoint);
   void offer_again(NodeKey peer, Sending& sending);
   void serve_asks(NodeKey peer, Sending& sending);
@@ -86,6 +94,7 @@ class Transfers {
   void maybe_commit();
   void committed(const Status& status);
   void give_up(const Status& why);
+  void end_failed_install(const Receiving& failed, const Status& why);
   // Ends the install, and keeps its complete files for the checkpoint that follows.
   void supersede();
   void on_loop(std::function<void()> then);
@@ -103,6 +112,8 @@ class Transfers {
     Nanos until = 0;
   };
   std::map<NodeKey, Backoff> backoffs_;
+  std::optional<MissingKey> missing_key_;
+  std::map<NodeKey, MissingKey> peers_missing_keys_;
   double tokens_ = 0;
   Nanos refilled_ = 0;
   uint64_t sent_ = 0;

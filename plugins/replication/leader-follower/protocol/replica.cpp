@@ -125,11 +125,31 @@ void Replica::log_read(uint64_t ticket, std::vector<Entry> entries, Nanos now, A
 void Replica::cut_log(Nanos now, Actions& out) {
   const uint64_t limit =
       std::min({applier_.discardable_index(), durable_index(), retention_.limit(now)});
+  if (erasure_) return log_.cut_for_erasure(erasure_->cut(limit, streamed_index(now), now), out);
   uint64_t needed = limit;
   if (role() == Role::kLeader) {
     for (const auto& member : others()) needed = std::min(needed, match_index(member.key()));
   }
   log_.cut_log(limit, needed, out);
+}
+
+void Replica::set_erasing(bool is_erasing) {
+  if (!is_erasing) return erasure_.reset();
+  if (!erasure_) erasure_.emplace();
+}
+
+// The highest index that every follower has which is fetching entries from this node.
+uint64_t Replica::streamed_index(Nanos now) {
+  uint64_t index = log_.last_index();
+  Leader* const own = roles_.as_leader();
+  if (own == nullptr) return index;
+  for (const Member& member : others()) {
+    const NodeKey key = member.key();
+    if (peers_.is_heard(key, now) && own->replicator().can_catch_up(key)) {
+      index = std::min(index, match_index(key));
+    }
+  }
+  return index;
 }
 
 // ---- messages

@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/erasure_grace.hpp"
 #include "protocol/handover.hpp"
 #include "protocol/roles.hpp"
 
@@ -67,6 +68,8 @@ class Replica {
   void apply_failed(const Status& why, Actions& out);
   // The state machine would hold this after a crash: the log may be cut up to here.
   void state_durable(uint64_t index) { applier_.state_durable(index); }
+  // While this is set, the log is cut regardless of the retention.
+  void set_erasing(bool is_erasing);
   void propose(Origin origin, Nanos deadline, std::vector<DraftPayload> batches, Nanos now,
                Actions& out);
   void read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out,
@@ -173,6 +176,7 @@ class Replica {
   void stall(const Status& why, Actions& out);
   bool may_rebuild(NodeKey from) const;
   void cut_log(Nanos now, Actions& out);
+  uint64_t streamed_index(Nanos now);
 
   const ReplicaSettings settings_;
   const bool leads_base_;
@@ -185,6 +189,7 @@ class Replica {
   Requests requests_{settings_, log_, peers_, applier_};
   Handover handover_{settings_, log_, peers_, applier_};
   Retention retention_;
+  std::optional<ErasureGrace> erasure_;
   Roles roles_{settings_, storage_, log_, peers_, applier_, voter_, retention_, leadership_};
 };
 

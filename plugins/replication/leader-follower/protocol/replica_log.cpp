@@ -120,6 +120,14 @@ void ReplicaLog::cut_log(uint64_t limit, uint64_t needed, Actions& out) {
   move_base({{*epoch_at(target), target}, members_at(target), last_stamp_ms_}, out);
 }
 
+void ReplicaLog::cut_for_erasure(uint64_t index, Actions& out) {
+  // A crash can keep the new base and lose the journal's truncation, so that one is repeated.
+  if (index <= base().index) return storage_.truncate_before(base().index + 1, out);
+  KVHOST_INVARIANT(index <= commit_ && index <= storage_.durable_index(),
+                   "the log erases an entry that is not committed and durable");
+  move_base({{*epoch_at(index), index}, members_at(index), last_stamp_ms_}, out);
+}
+
 void ReplicaLog::move_base(LogBase base, Actions& out) {
   const uint64_t target = base.position.index;
   state_.base = std::move(base);

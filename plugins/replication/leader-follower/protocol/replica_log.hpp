@@ -66,6 +66,8 @@ class ReplicaLog : private LogTail {
   void forget(uint64_t index) { forget_below(index, settings_.memory_bytes); }
   // Discards old entries, but none above `limit`. Followers still need those above `needed`.
   void cut_log(uint64_t limit, uint64_t needed, Actions& out);
+  // Discards the entries up to `index`, regardless of the retention.
+  void cut_for_erasure(uint64_t index, Actions& out);
   // Starts the log of a new cluster, and this node's first epoch in it.
   void begin_cluster(Actions& out);
   // Continues the log after the checkpoint in HardState::installing, and returns its position.
