@@ -99,7 +99,7 @@ void CoreHost::fill_members(kvr_host& host) {
   host.facts = [](void* self, kvr_facts* out) {
     const kvh_state_facts facts = of(self).state_->facts();
     *out = {facts.is_seed, facts.memory_bytes, facts.conditions & KVH_STATE_CORRUPT,
-            facts.conditions & KVH_STATE_REJOINING};
+            facts.conditions & KVH_STATE_REJOINING, facts.erase_through};
   };
   host.log_lost = [](void* self, const char* cause, uint64_t size) -> int32_t {
     return of(self).state_->log_lost(view(cause, size)) ? KVH_OK : KVH_NOT_SUPPORTED;

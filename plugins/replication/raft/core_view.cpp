@@ -33,7 +33,8 @@ StrategyView view_of_status(std::string_view text) {
                     .lacks_quorum = field_of<bool>(status, "lacks_quorum"),
                     .obstacle = field_of<std::string>(status, "obstacle"),
                     .corruption = field_of<std::string>(status, "corruption"),
-                    .last_term = field_of<uint64_t>(status, "last_term")};
+                    .last_term = field_of<uint64_t>(status, "last_term"),
+                    .erased_through = field_of<uint64_t>(status, "erased_through")};
   const auto role = field_of<std::string>(status, "role");
   if (role == "starting") view.membership = KVH_MEMBERSHIP_WAITING;
   if (role == "refused") view.membership = KVH_MEMBERSHIP_REFUSED;

@@ -35,6 +35,7 @@ typedef struct kvr_facts {
   uint64_t memory_bytes;
   uint64_t is_corrupt;
   uint64_t is_rejoining;
+  uint64_t erase_through;
 } kvr_facts;
 
 /* What the core calls; on threads of Go's, any number at once. */

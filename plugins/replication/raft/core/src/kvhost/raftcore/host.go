@@ -119,7 +119,7 @@ func (h *cHost) Facts() raftnode.Facts {
 	var facts C.kvr_facts
 	C.host_facts(h.host, &facts)
 	return raftnode.Facts{IsSeed: facts.is_seed != 0, MemoryBytes: uint64(facts.memory_bytes),
-		IsCorrupt: facts.is_corrupt != 0, IsRejoining: facts.is_rejoining != 0}
+		IsCorrupt: facts.is_corrupt != 0, IsRejoining: facts.is_rejoining != 0, EraseThrough: uint64(facts.erase_through)}
 }
 
 func (h *cHost) LogLost(cause string) bool {

@@ -1,7 +1,7 @@
 // Package raftlog keeps the raft log: etcd's write-ahead log on disk, the newest entries in memory up
 // to a limit of bytes, older ones read back from the disk.
 //
-// Threads:   Provide, Save, Sync, SaveSnapshot, Mark and Close by one caller at a time (the raft loop); the rest
+// Threads:   Provide, Save, Sync, SaveSnapshot, Mark, Erase and Close by one caller at a time (the raft loop); the rest
 //
 //	by anyone.
 //
@@ -65,12 +65,14 @@ type Log struct {
 
 	newestSegment uint64 // the number that was last written to syncPoint
 	tail          tailClaim
+	erasure       erasure
 
 	mu       sync.RWMutex
 	hard     raftpb.HardState
 	snapshot raftpb.Snapshot // the newest mark
 	marks    []mark          // oldest first; the log begins after the first
 	waived   uint64          // see WaiveRetention
+	erased   uint64          // see ErasedThrough
 	last     uint64
 	terms    termRuns
 	cache    []raftpb.Entry // the entries up to last
@@ -177,6 +179,9 @@ func (l *Log) prepareWrites(lastSegment string, end int64) error {
 		return err
 	}
 	if l.syncPoint, err = os.OpenFile(syncPointPath(l.dir), os.O_WRONLY|os.O_CREATE, fileutil.PrivateFileMode); err != nil {
+		return err
+	}
+	if l.erased, err = readErased(l.dir, l.metadata); err != nil {
 		return err
 	}
 	return l.openWAL()
@@ -375,9 +380,16 @@ func (l *Log) Mark(index uint64, conf raftpb.ConfState, data []byte, keepFrom ui
 	l.mu.Lock()
 	l.snapshot = snapshot
 	l.marks = append(l.marks, mark{index: index, term: term, bytes: l.appended - l.bytesAfter(index)})
+	l.mu.Unlock()
+	return l.dropMarks(keepFrom, l.options.RetainBytes)
+}
+
+// dropMarks lets the log begin at the newest mark that keepFrom and retainBytes allow.
+func (l *Log) dropMarks(keepFrom, retainBytes uint64) error {
+	l.mu.Lock()
 	old := append([]mark(nil), l.marks...)
 	for len(l.marks) > 1 && l.marks[1].index <= keepFrom &&
-		(l.marks[1].index <= l.waived || l.appended-l.marks[1].bytes >= l.options.RetainBytes) {
+		(l.marks[1].index <= l.waived || l.appended-l.marks[1].bytes >= retainBytes) {
 		l.marks = l.marks[1:]
 	}
 	begin := l.marks[0].index

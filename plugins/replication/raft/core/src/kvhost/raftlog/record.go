@@ -68,3 +68,20 @@ func checkRecord(rec *wal.Record, previous uint32) error {
 	}
 	return nil
 }
+
+// appendRecord appends the frame of a record, and returns the checksum that the next record continues.
+func appendRecord(out []byte, kind int64, data []byte, previous uint32) ([]byte, uint32) {
+	rec := wal.Record{Type: kind, Crc: crc32.Update(previous, crcTable, data), Data: data}
+	size := rec.Size()
+	padding := -size & (lengthBytes - 1)
+	bits := uint64(size)
+	if padding != 0 {
+		bits |= uint64(0x80|padding) << 56
+	}
+	frame := make([]byte, lengthBytes+size+padding)
+	binary.LittleEndian.PutUint64(frame, bits)
+	if _, err := rec.MarshalTo(frame[lengthBytes : lengthBytes+size]); err != nil {
+		panic(err)
+	}
+	return append(out, frame...), rec.Crc
+}

@@ -65,7 +65,7 @@ func (a *applier) wake() {
 func (a *applier) stop() {
 	close(a.endc)
 	a.n.mu.Lock()
-	mayEnd := a.n.stateFull == "" // a full disk is not waited for
+	mayEnd := a.n.stateFull == "" && a.n.missingKeys.ofApply() == "" // neither a full disk nor a key is waited for
 	a.n.mu.Unlock()
 	if mayEnd {
 		select {
@@ -182,6 +182,14 @@ func (a *applier) apply(run []ordered) bool {
 			atomic.StoreUint64(&a.applied, failed-1)
 			a.n.isWaiting(&a.n.stateFull, "")
 			a.n.cannotApply(a.r, failed, err)
+			return false
+		case CodeKeyMissing:
+			// The host ends the process, with an exit code of its own.
+			atomic.StoreUint64(&a.applied, failed-1)
+			why := fmt.Sprintf("cannot apply entry %d: %v", failed, err)
+			a.n.missingKeys.applyFailed(why)
+			a.n.host.Log(LogError, why)
+			<-a.stopc
 			return false
 		case CodeFormatUnsupported:
 			a.n.host.FatalData(fmt.Sprintf("cannot apply entry %d: %v", failed, err))

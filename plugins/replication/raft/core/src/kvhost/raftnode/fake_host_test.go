@@ -65,6 +65,10 @@ type fakeHost struct {
 	corruptBatch    string // Apply fails at it until an install
 	hasCorruptBlock bool   // CheckpointOpen fails until an install
 	corruptCommits  int    // installs that still find a corrupt block
+
+	eraseThrough uint64
+	lacksKeyIn   string // the method that fails for lack of a key
+	keyFailures  int
 }
 
 func newFakeHost(t *testing.T, name string) *fakeHost {
@@ -80,7 +84,7 @@ func (h *fakeHost) reborn() *fakeHost {
 	next := newFakeHost(h.t, h.name)
 	next.state, next.at = append([]string(nil), h.kept...), h.keptAt
 	next.kept, next.keptAt = next.state, next.at
-	next.base = h.base
+	next.base, next.eraseThrough = h.base, h.eraseThrough
 	return next
 }
 
@@ -148,8 +152,18 @@ func (h *fakeHost) with(run func()) {
 }
 
 func (h *fakeHost) Facts() (facts Facts) {
-	h.with(func() { facts = Facts{IsSeed: h.isSeed, MemoryBytes: 1 << 30} })
+	h.with(func() { facts = Facts{IsSeed: h.isSeed, MemoryBytes: 1 << 30, EraseThrough: h.eraseThrough} })
 	return facts
+}
+
+func (h *fakeHost) checkKey(method string) (err error) {
+	h.with(func() {
+		if h.lacksKeyIn == method {
+			h.keyFailures++
+			err = &Error{CodeKeyMissing, "key 00ab is missing"}
+		}
+	})
+	return err
 }
 
 func (h *fakeHost) CommonBase() *Base { return h.base }
@@ -168,7 +182,7 @@ func (h *fakeHost) PeerReport(node string, report []byte, _ bool) error {
 	if len(report) == 0 {
 		return &Error{CodeFormatUnsupported, node + " is too old"}
 	}
-	return nil
+	return h.checkKey("PeerReport")
 }
 
 func (h *fakeHost) SetHeld(uint64) {}
@@ -241,6 +255,9 @@ func (h *fakeHost) ReadsFailed(batch uint64, code int, text string) {
 func (h *fakeHost) ExpireReads() []uint64 { return nil }
 
 func (h *fakeHost) Apply(incarnation, term, first uint64, count int, frames []byte) error {
+	if err := h.checkKey("Apply"); err != nil {
+		return err
+	}
 	h.mu.Lock()
 	frozen := h.frozen
 	h.mu.Unlock()
@@ -327,6 +344,9 @@ type fakeState struct {
 func (h *fakeHost) CanCheckpoint() bool { return true }
 
 func (h *fakeHost) CheckpointOpen() (uint64, Position, []byte, error) {
+	if err := h.checkKey("CheckpointOpen"); err != nil {
+		return 0, Position{}, nil, err
+	}
 	h.mu.Lock()
 	opening := h.opening
 	h.mu.Unlock()
@@ -373,6 +393,9 @@ func (h *fakeHost) CheckpointClose(id uint64) {
 }
 
 func (h *fakeHost) InstallBegin(manifest []byte) (uint64, error) {
+	if err := h.checkKey("InstallBegin"); err != nil {
+		return 0, err
+	}
 	h.mu.Lock()
 	beginning := h.beginning
 	h.mu.Unlock()
@@ -397,6 +420,9 @@ func (h *fakeHost) InstallWrite(id uint64, file string, offset uint64, bytes []b
 }
 
 func (h *fakeHost) InstallCommit(id uint64) error {
+	if err := h.checkKey("InstallCommit"); err != nil {
+		return err
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.badCommits > 0 {

@@ -126,6 +126,9 @@ func (n *Node) unfitLocked() (int, string) {
 	if n.fault.haltsApplier() {
 		return n.fault.refusal()
 	}
+	if why := n.missingKeys.ofApply(); why != "" {
+		return CodeKeyMissing, why
+	}
 	if n.logFull != "" {
 		return CodeNoSpace, n.logFull
 	}

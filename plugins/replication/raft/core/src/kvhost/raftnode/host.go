@@ -41,6 +41,7 @@ const (
 	CodeFormatUnsupported = 35
 	CodeConnectionFailed  = 36
 	CodeInternal          = 38
+	CodeKeyMissing        = 40
 )
 
 // Roles, as the host's table numbers them.
@@ -79,6 +80,8 @@ type Facts struct {
 	MemoryBytes uint64 // the budget of the whole node
 	IsCorrupt   bool   // the host has found a corrupt table
 	IsRejoining bool   // this empty node takes the place of a member with the same id
+	// No file may keep a trace of the entries up to this index.
+	EraseThrough uint64
 }
 
 // Host is what the node asks of the program around it. All methods may be called from any goroutine.

@@ -78,6 +78,7 @@ func (n *Node) tick(r *runningRaft) {
 	n.moves.tick(r)
 	n.askLeaderCommit(r)
 	n.mark(r)
+	n.erase(r)
 	n.promoteLearners(r)
 	r.snapshots.tick()
 	r.log.Uncache(servedIndex(r))
@@ -297,9 +298,12 @@ func (n *Node) tellRole(r *runningRaft) {
 
 // mark lets the log begin later, where the state machine holds the past durably.
 func (n *Node) mark(r *runningRaft) {
-	if r.log.BytesSinceMark() < n.config.LogRetention/8 {
-		return
+	if r.log.BytesSinceMark() >= n.config.LogRetention/8 {
+		n.markDurable(r)
 	}
+}
+
+func (n *Node) markDurable(r *runningRaft) {
 	durable := n.host.Durable()
 	if durable.Incarnation != n.identity.incarnation() {
 		return

@@ -93,6 +93,7 @@ type Node struct {
 	received       uint64
 
 	leaderCommit leaderCommit // has its own lock
+	missingKeys  missingKeys  // has its own lock
 
 	wakec chan struct{} // proposals or reads wait
 	moves *moves        // local proposals and reads on their way
@@ -109,6 +110,7 @@ type runningRaft struct {
 	snapshots *snapshots  // its own locks
 	notices   *commitNotices
 	windows   sendWindows
+	erasure   erasure
 
 	wholeCommit atomic.Uint64 // commit, or the index before the batch that it divides; any goroutine may read it
 

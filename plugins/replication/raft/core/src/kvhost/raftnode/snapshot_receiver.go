@@ -62,7 +62,7 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.backoff.sender == what.message.From && time.Now().Before(s.backoff.until) {
-		http.Error(w, "the last snapshot from this sender was corrupt", http.StatusConflict)
+		http.Error(w, s.backoff.why, http.StatusConflict)
 		return
 	}
 	what.life, what.give = context.WithCancel(s.n.life)
@@ -73,15 +73,17 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		s.receiving = nil
 		if err != nil && codeOf(err) == CodeCorruption {
-			s.backoff.extend(what.message.From)
+			s.backoff.extend(what.message.From, "the last snapshot from this sender was corrupt", time.Minute)
+		}
+		if isKeyMissing(err) {
+			s.backoff.extend(what.message.From, err.Error(), maxKeyPause)
 		}
 		s.mu.Unlock()
-		why := ""
+		s.n.missingKeys.noteInstall(what.message.Snapshot.Metadata.Index, err)
 		if err != nil {
-			why = err.Error()
 			s.n.host.Log(LogError, fmt.Sprintf("the snapshot at index %d was not installed: %v", what.message.Snapshot.Metadata.Index, err))
 		}
-		s.sayDone(what, err == nil, why)
+		s.sayDone(what, err)
 	})
 	writeJSON(w, struct{}{})
 }
@@ -126,6 +128,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 	if err != nil {
 		return err
 	}
+	s.n.missingKeys.noteInstall(meta.Index, nil)
 	files, err := s.wantedFiles(install, what.Manifest)
 	var total uint64
 	for i := 0; i < len(files) && err == nil; i++ {
@@ -136,7 +139,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 	if err != nil {
 		// The files stay after a failure of the network or the sender, but not of this node's disk.
 		var local *Error
-		s.n.host.InstallAbort(install, !errors.As(err, &local))
+		s.n.host.InstallAbort(install, !errors.As(err, &local) || isKeyMissing(err))
 		return err
 	}
 	done, err := s.r.applier.install(meta.Index, meta.Term, func() error { return s.n.host.InstallCommit(install) })
@@ -149,7 +152,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 		}
 	}
 	if err != nil || !done {
-		s.n.host.InstallAbort(install, false)
+		s.n.host.InstallAbort(install, isKeyMissing(err))
 		return err
 	}
 	s.spoiled = 0
@@ -257,10 +260,13 @@ func (s *snapshots) fetchFrom(what *incoming, install uint64, file string, offse
 	}
 }
 
-func (s *snapshots) sayDone(what *incoming, ok bool, why string) {
-	query := url.Values{"why": {why}}
-	if ok {
-		query.Set("ok", "1")
+func (s *snapshots) sayDone(what *incoming, failure error) {
+	query := url.Values{"why": {""}, "ok": {"1"}}
+	if failure != nil {
+		query = url.Values{"why": {failure.Error()}}
+	}
+	if isKeyMissing(failure) {
+		query.Set("key_missing", "1")
 	}
 	life, end := context.WithTimeout(s.n.life, helloPatience)
 	defer end()

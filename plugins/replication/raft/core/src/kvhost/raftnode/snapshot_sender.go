@@ -370,6 +370,11 @@ func (s *snapshots) serveDone(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return
 	}
+	problem := ""
+	if r.URL.Query().Get("key_missing") == "1" {
+		problem = r.URL.Query().Get("why")
+	}
+	s.n.missingKeys.peerAnswered(t.to, t.index, problem)
 	s.finish(t.to, r.URL.Query().Get("ok") == "1", r.URL.Query().Get("why"))
 	w.WriteHeader(http.StatusNoContent)
 }

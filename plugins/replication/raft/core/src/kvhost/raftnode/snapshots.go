@@ -55,28 +55,29 @@ type snapshots struct {
 	catching  map[uint64]*follower // those that go on from a snapshot
 	receiving *incoming            // nil: nothing
 	spoiled   int                  // installs in a row that failed by the disk; of whoever installs
-	backoff   corruptBackoff
+	backoff   installBackoff
 	requests  map[uint64]uint64 // the last attempt to rebuild, by receiver
 	failures  map[uint64]string // why the last transfer failed, by receiver
 	limiter   *rate.Limiter
 	piece     int // bytes
 }
 
-// corruptBackoff delays the next transfer from a member whose last snapshot was corrupt.
-type corruptBackoff struct {
+// installBackoff delays the next transfer from a member whose last snapshot was corrupt or needed a missing key.
+type installBackoff struct {
 	sender uint64
+	why    string
 	pause  time.Duration
 	until  time.Time
 }
 
-func (b *corruptBackoff) extend(sender uint64) {
+func (b *installBackoff) extend(sender uint64, why string, limit time.Duration) {
 	if b.sender != sender {
-		*b = corruptBackoff{sender: sender, pause: retryPause}
+		*b = installBackoff{sender: sender, pause: retryPause}
 	}
-	if b.pause < time.Minute {
+	if b.pause < limit {
 		b.pause *= 2
 	}
-	b.until = time.Now().Add(b.pause)
+	b.why, b.until = why, time.Now().Add(b.pause)
 }
 
 func newSnapshots(n *Node, r *runningRaft) *snapshots {

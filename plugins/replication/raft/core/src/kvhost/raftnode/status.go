@@ -47,6 +47,7 @@ type nodeStatus struct {
 	LeaderCommitIndex uint64       `json:"leader_commit_index"` // 0: not known
 	AppliedIndex      uint64       `json:"applied_index"`
 	DurableIndex      uint64       `json:"durable_index"`
+	ErasedThrough     uint64       `json:"erased_through,omitempty"`
 	PendingProposals  int          `json:"pending_proposals"`
 	LeaderChanges     uint64       `json:"leader_changes"`
 	SnapshotsSent     uint64       `json:"snapshots_sent"`
@@ -174,6 +175,7 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	s.LastIndex, _ = r.log.LastIndex()
 	s.LastTerm, _ = r.log.Term(s.LastIndex)
 	s.DurableIndex = durable.Index
+	s.ErasedThrough = r.log.ErasedThrough()
 	s.LeaderChanges, s.SnapshotsSent, s.SnapshotsReceived = n.leaderMoves, n.sent, n.received
 	learners := map[uint64]bool{}
 	for _, id := range n.conf.conf.Learners {
@@ -208,6 +210,9 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 		if pr, known := progress[id]; known && !p.IsThisNode {
 			match, lag := pr.Match, s.LastIndex-pr.Match
 			p.MatchIndex, p.Lag, p.Progress = &match, &lag, fmt.Sprint(pr.State)
+			if p.Problem == "" {
+				p.Problem = n.missingKeys.ofPeer(id, match)
+			}
 		}
 		s.Peers = append(s.Peers, p)
 	}
@@ -216,6 +221,9 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 		s.LeaderCommitIndex = r.wholeCommit.Load()
 	}
 	s.LacksQuorum = n.lead == 0
+	if s.Obstacle == "" {
+		s.Obstacle = n.missingKeys.ofInstall(s.AppliedIndex, n.fault.isCorrupt())
+	}
 	if s.Obstacle == "" {
 		s.Obstacle = n.obstacle()
 	}
