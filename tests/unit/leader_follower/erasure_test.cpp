@@ -25,6 +25,8 @@ TEST_CASE("erasure: the leader cuts past a follower that is down, which then get
   const uint64_t last = leader.log().last_index();
   const uint64_t checkpoints = simulation.counts().checkpoints;
   REQUIRE(leader.log().base().index < last);
+  cluster.node(0).disk.flushed = cluster.node(0).data;
+  leader.state_durable(last);
   leader.set_erasing(true);
   REQUIRE(simulation.run_until([&] { return leader.log().base().index == last; }, 4 * kSecond));
   REQUIRE(cluster.put(0, "key", "new").status.is_ok());

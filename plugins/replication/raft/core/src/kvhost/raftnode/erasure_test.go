@@ -50,8 +50,9 @@ func TestAnIdleClusterErasesItsLogs(t *testing.T) {
 	c := threeNodes(t)
 	c.put("node1", "plain text")
 	c.same(1, c.names...)
-	erased := map[string]uint64{}
+	erased, received := map[string]uint64{}, map[string]uint64{}
 	for _, name := range c.names {
+		received[name] = c.view(name).SnapshotsReceived // Joining takes one.
 		if !c.hasOnDisk(name, "plain text") {
 			t.Fatalf("the search does not find the batch on %s", name)
 		}
@@ -67,13 +68,14 @@ func TestAnIdleClusterErasesItsLogs(t *testing.T) {
 	c.crash(follower)
 	c.start(follower)
 	c.put(follower, "last")
+	received[follower] = 0
 	c.same(3, c.names...)
 	time.Sleep(2 * erasurePause)
 	if view := c.view(follower); view.ErasedThrough != erased[follower] || !c.hasOnDisk(follower, "cipher text") {
 		t.Fatalf("the restart has repeated the erasure: %+v", view)
 	}
 	for _, name := range c.names {
-		if view := c.view(name); view.SnapshotsReceived != 0 {
+		if view := c.view(name); view.SnapshotsReceived != received[name] {
 			t.Fatalf("%s needed a snapshot", name)
 		}
 	}
