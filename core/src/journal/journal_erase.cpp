@@ -84,7 +84,7 @@ Status JournalImpl::rotate_for_erasure() {
   }
   const LogUsage before = log_->usage();
   const uint64_t previous = log_->end_position().segment;
-  const Status rotated = log_->rotate();
+  Status rotated = log_->rotate();
   MutexLock lock(mutex_);
   if (!rotated.is_ok()) {
     // A file that was left behind tells recovery that the current segment ends here.
