@@ -5,6 +5,7 @@
 
 #include "diagnosis/cluster_view.hpp"
 #include "diagnosis/disk_health.hpp"
+#include "diagnosis/encryption_summary.hpp"
 #include "diagnosis/filter_summary.hpp"
 #include "diagnosis/json_struct.hpp"
 #include "diagnosis/plugin_trouble.hpp"
@@ -249,10 +250,12 @@ struct NodeStatus {
   std::optional<DiskHealth> disk;                             // absent before 0.5.0
   std::optional<std::vector<PluginTrouble>> plugin_troubles;  // absent if there are none
   std::optional<PaceSummary> pace;                            // absent before 0.6.0
+  // Absent unless it is configured, or has been in use.
+  std::optional<EncryptionSummary> encryption;
 };
 BOOST_DESCRIBE_STRUCT(NodeStatus, (),
                       (node, engine, database, history, replication, shard, transports, security,
-                       sessions, pending_calls, filters, disk, plugin_troubles, pace))
+                       sessions, pending_calls, filters, disk, plugin_troubles, pace, encryption))
 
 ClusterView view_of(const NodeStatus& status);
 
