@@ -11,6 +11,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/overdue_calls.hpp"
 #include "plugin/plugin_words.hpp"
+#include "replica/encrypted_batches.hpp"
 #include "request/pending_call.hpp"
 #include "support/watched_call.hpp"
 
@@ -398,6 +399,9 @@ void ReplicationAdapter::hurry_proposals() { gate_->hurry(); }
 void ReplicationAdapter::send(ProposalGroup& group) {
   const std::size_t count = group.batches.size();
   std::vector<Proposed> writes(count);
+  Members* const members = state_machine_->members();
+  const std::vector<std::string> encrypted =
+      encrypt_group(members == nullptr ? engine::kPlaintext : members->keys().write_key(), group);
   void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}, due_of(group.call)});
   // From here on nothing throws: the writes change hands. `group` keeps their bytes.
   for (std::size_t i = 0; i < count; ++i) {

@@ -1,5 +1,7 @@
 #include "metrics/owner_metrics.hpp"
 
+#include <algorithm>
+
 namespace kvhost::host {
 
 void collect_storage_metrics(const NodeFindings& found, std::vector<MetricFamily>& out) {
@@ -50,6 +52,20 @@ void collect_access_metrics(const NodeFindings& found, std::vector<MetricFamily>
   for (const CertificateExpiry& certificate : found.certificates) {
     expiry.add(static_cast<double>(certificate.expires_at_s), {certificate.use});
   }
+}
+
+void collect_encryption_metrics(const support::EncryptionSummary& summary,
+                                std::vector<MetricFamily>& out) {
+  const bool is_on = !summary.write_key.empty() && summary.write_key != support::kPlaintextName;
+  add_family(out, MetricType::kGauge, "kvhost_encryption_enabled",
+             "1 if the node encrypts the data that it writes.")
+      .add(is_on ? 1 : 0);
+  const auto old_keys = std::ranges::count_if(
+      summary.needed_keys, [&](const std::string& key) { return key != summary.preferred_key; });
+  add_family(out, MetricType::kGauge, "kvhost_encryption_old_keys",
+             "The keys other than the preferred one that the node's data still has. Plain text "
+             "counts as a key.")
+      .add(static_cast<double>(old_keys));
 }
 
 void collect_plugin_metrics(const std::vector<PluginMetric>& plugins,

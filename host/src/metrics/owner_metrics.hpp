@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "diagnosis/encryption_summary.hpp"
 #include "metrics/metric_family.hpp"
 #include "request/node_facts.hpp"
 
@@ -26,6 +27,9 @@ void collect_membership_metrics(const NodeFindings& found, std::vector<MetricFam
 void collect_reload_metrics(const NodeFindings& found, std::vector<MetricFamily>& out);
 void collect_access_metrics(const NodeFindings& found, std::vector<MetricFamily>& out);
 
+// `summary` is empty on a node that has never had a key.
+void collect_encryption_metrics(const support::EncryptionSummary& summary,
+                                std::vector<MetricFamily>& out);
 void collect_plugin_metrics(const std::vector<PluginMetric>& plugins,
                             std::vector<MetricFamily>& out);
 

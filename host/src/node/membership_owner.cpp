@@ -256,6 +256,7 @@ std::optional<std::string> MembershipOwner::replica_obstacle() const {
   }
   if (const Status refusal = state.install_refusal(); !refusal) return refusal.message();
   if (const Status sealed = state.seal().refusal(); !sealed) return sealed.message();
+  if (const Status refusal = members_.admit_encrypted(); !refusal) return refusal.message();
   if (state.is_installing()) return "this node is copying a checkpoint from another member";
   const std::optional<std::string> configured = configured_strategy();
   if (!configured || !support::is_leaderless(ordering_->view())) return std::nullopt;

@@ -22,11 +22,13 @@ bool has_run_as_this_user(const std::string& data_dir) {
 // Every component is created before the data is opened, so a wrong option changes nothing.
 Status Node::start_up(RejoinStart rejoin) {
   KVHOST_TRY(components_.prepare());
+  KVHOST_TRY(encryption_.load());
   KVHOST_TRY(access_.start());
   components_.publish_pages();
   KVHOST_TRY(components_.start_policy());
   const uint64_t traits = membership_.choice().traits;
-  KVHOST_TRY(mark_if_replaceable(open_replica(std::move(rejoin)), traits));
+  KVHOST_TRY(mark_if_replaceable(with_key_remedy(open_replica(std::move(rejoin))), traits));
+  encryption_.start();
   watch_.emplace(context_, storage_, membership_, [this] { post_look(); });
   storage_.attach_history();
   access_.follow_stored_users(storage_.engine());
@@ -49,6 +51,7 @@ Status Node::shut_down(Deadline deadline) {
   context_.services.metrics().remove_source(&metrics_);
   context_.services.metrics().remove_source(&reloader_);
   watch_.reset();
+  encryption_.stop();
   membership_.stop_healing();
   access_.stop();
   membership_.stop(deadline);
@@ -65,6 +68,7 @@ Status Node::open_replica(RejoinStart rejoin) {
   KVHOST_TRY(storage_.open(membership_.choice(), membership_.engine_environment(),
                            components_.policy(),
                            [this](auto& total) { membership_.add_log_syncs(total); }));
+  KVHOST_TRY(encryption_.open());
   MembershipHooks hooks{[this] { return components_.hangs(); },
                         [this] { return read_next_strategy(context_, membership_, components_); }};
   KVHOST_TRY(membership_.open(std::move(hooks), std::move(rejoin)));
@@ -95,11 +99,20 @@ Node::Node(NodeParts& parts, Log& log, ControlQueue& control)
     : context_(parts, log, control, store_),
       membership_(context_, storage_, std::move(parts.configured_strategy)),
       storage_(context_, membership_.members()),
+      encryption_(context_, storage_, membership_),
       access_(context_, membership_.members()),
       components_(context_, parts, storage_, membership_, access_),
-      reloader_(context_, storage_, membership_, access_, components_, [this] { look(); }),
-      owners_{context_.id, KVHOST_VERSION, storage_,  membership_,
-              components_, access_,        reloader_, [&log] { return log.flush(); }},
+      reloader_(context_, storage_, membership_, encryption_, access_, components_,
+                [this] { look(); }),
+      owners_{context_.id,
+              KVHOST_VERSION,
+              storage_,
+              membership_,
+              components_,
+              access_,
+              reloader_,
+              [&log] { return log.flush(); },
+              [this] { return encryption_.summary(); }},
       store_(context_.store_settings(), context_.services.timer(), context_.services.executor()),
       metrics_(context_.services.settings(), context_.services.executor(), log,
                [this] { return store_.is_ready(); }) {}

@@ -1,4 +1,4 @@
-// A running node: four owners and the store, and the order in which they start and stop.
+// A running node: five owners and the store, and the order in which they start and stop.
 //
 // Threads:   the control thread, unless a function says otherwise.
 // Lifetime:  the destructor stops what runs.
@@ -15,6 +15,7 @@
 #include "metrics/node_metrics.hpp"
 #include "node/access_owner.hpp"
 #include "node/components_owner.hpp"
+#include "node/encryption_owner.hpp"
 #include "node/membership_owner.hpp"
 #include "node/node_context.hpp"
 #include "node/node_reload.hpp"
@@ -63,6 +64,7 @@ class Node {
   NodeContext context_;
   MembershipOwner membership_;
   StorageOwner storage_;
+  EncryptionOwner encryption_;
   AccessOwner access_;
   ComponentsOwner components_;
   Reloader reloader_;

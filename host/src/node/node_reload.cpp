@@ -184,6 +184,17 @@ std::unique_ptr<SecurityState> Reloader::load_security(const NodeSettings& setti
   return state;
 }
 
+NodeKeys Reloader::load_keys(const NodeSettings& settings, PartChanges& changes,
+                             Diagnostics& diagnostics) {
+  auto keys = encryption_.prepare(settings);
+  if (!keys) {
+    diagnostics.add({}, keys.error().message());
+    return {};
+  }
+  if (!keys->ids.empty() || settings_.key_provider) changes.applied.emplace_back("encryption keys");
+  return std::move(*keys);
+}
+
 void Reloader::commit(PartChanges& changes) {
   components_.commit(changes);
   after_commit_();
@@ -198,6 +209,7 @@ Result<std::string> Reloader::reload() {
   if (next) membership_.note_bootstrap(*next);
   const std::string configured = next ? next->replication.plugin : "";
   if (next) next = plan_reload(*next, changes, diagnostics);
+  NodeKeys keys = diagnostics.empty() ? load_keys(*next, changes, diagnostics) : NodeKeys();
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
   has_last_failed_ = security == nullptr || !changes.prepare(diagnostics);
   if (has_last_failed_) {
@@ -214,6 +226,7 @@ Result<std::string> Reloader::reload() {
   access_.apply(std::move(security));
   access_.audit_reload(true, joined(changes.applied));
   settings_ = std::move(*next);
+  encryption_.apply(std::move(keys));
   context_.log.set_level(settings_.log_level);
   context_.store.set_slow_threshold(settings_.sections.at("node").duration("slow_request"));
   if (can_change_retention(settings_)) {

@@ -15,6 +15,7 @@
 
 #include "node/components_owner.hpp"
 #include "node/config_watch.hpp"
+#include "node/encryption_owner.hpp"
 
 namespace kvhost::host {
 
@@ -22,10 +23,12 @@ class Reloader final : public ReloadView, public MetricsSource {
  public:
   // `after_commit` runs when the new parts are in force, before they are published.
   Reloader(NodeContext& context, StorageOwner& storage, MembershipOwner& membership,
-           AccessOwner& access, ComponentsOwner& components, std::function<void()> after_commit)
+           EncryptionOwner& encryption, AccessOwner& access, ComponentsOwner& components,
+           std::function<void()> after_commit)
       : context_(context),
         storage_(storage),
         membership_(membership),
+        encryption_(encryption),
         access_(access),
         components_(components),
         after_commit_(std::move(after_commit)) {}
@@ -47,6 +50,7 @@ class Reloader final : public ReloadView, public MetricsSource {
                            Diagnostics& diagnostics);
   std::unique_ptr<SecurityState> load_security(const NodeSettings& settings, PartChanges& changes,
                                                Diagnostics& diagnostics);
+  NodeKeys load_keys(const NodeSettings& settings, PartChanges& changes, Diagnostics& diagnostics);
   void commit(PartChanges& changes);
   bool can_change_retention(const NodeSettings& fresh) const;
   Result<std::string> replace_changed_plugins(const std::string& name);
@@ -55,6 +59,7 @@ class Reloader final : public ReloadView, public MetricsSource {
   NodeContext& context_;
   StorageOwner& storage_;
   MembershipOwner& membership_;
+  EncryptionOwner& encryption_;
   AccessOwner& access_;
   ComponentsOwner& components_;
   const std::function<void()> after_commit_;

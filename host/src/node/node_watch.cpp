@@ -68,10 +68,11 @@ void NodeWatch::look() {
 }
 
 void NodeWatch::check_strategy(ReplicationAdapter& ordering) {
-  const Status failure = ordering.state_machine().failure();
-  if (failure.code() == StatusCode::FORMAT_UNSUPPORTED) {
-    log_.error("stopping, because the log of " + ordering.name() +
-               " holds a write that needs a newer kvhost: " + failure.message());
+  if (ordering.state_machine().has_unreadable_entry()) {
+    const Status failure = with_key_remedy(ordering.state_machine().failure());
+    const bool lacks_key = failure.code() == StatusCode::ENCRYPTION_KEY_MISSING;
+    log_.error("stopping, because the log of " + ordering.name() + " holds a write that needs " +
+               (lacks_key ? "another key: " : "a newer kvhost: ") + failure.message());
     // An orderly stop could mark the log as applied.
     std::quick_exit(failure.info().kvhost_exit);
   }

@@ -214,7 +214,7 @@ void DataDirectory::judge_log(const std::optional<RunningStrategy>& running,
   } else {
     is_log_done_ = wait_for_log(running->ordering, view.last_batch_index,
                                 std::min(deadline, later(kLogPatience))) &&
-                   running->state.failure().code() != StatusCode::FORMAT_UNSUPPORTED;
+                   !running->state.has_unreadable_entry();
   }
   if (is_log_done_) return;
   with_.log.log(engine::LogLevel::kWarning,

@@ -5,6 +5,7 @@
 
 #include "diagnosis/cluster_findings.hpp"
 #include "diagnosis/disk_findings.hpp"
+#include "diagnosis/encryption_findings.hpp"
 #include "diagnosis/json_path.hpp"
 #include "diagnosis/pace_findings.hpp"
 #include "kvhost/size_text.hpp"
@@ -53,6 +54,7 @@ class Examination {
     if (status.shard) look_at_shard(shards);
     std::ranges::move(examine_configuration(status), std::back_inserter(findings_));
     look_at_security(status);
+    std::ranges::move(examine_encryption(status), std::back_inserter(findings_));
     look_at_filters(status);
     look_at_plugins(plugins);
     look_at_plugin_troubles(status);

@@ -8,6 +8,8 @@ from nodes import BUILD, FieldTest, wait_until
 from requirements import release
 from version_test import RELEASE as CURRENT
 
+TEST_LEVEL = 9
+
 
 def with_feature(node, state):
     node.environment["KVHOST_TEST_FEATURE"] = state
@@ -60,7 +62,7 @@ class Raft(LevelFieldTest):
         self.check_returns_to([leader, follower], PREVIOUS)
 
         self.restart(old, "off")
-        wait_until(lambda: all(level(node) == LEVEL + 1 for node in nodes), "the level has risen")
+        wait_until(lambda: all(level(node) == TEST_LEVEL for node in nodes), "the level has risen")
         self.check_returns_to(nodes, CURRENT)
         self.restart(follower, "off")
         self.check_returns_to(nodes, CURRENT)
@@ -68,7 +70,7 @@ class Raft(LevelFieldTest):
         old.stop()
         old.build = release(PREVIOUS)
         self.assertEqual(old.start().exit_code(), 65)
-        old.wait_for_log(f"requires feature level {LEVEL + 1}")
+        old.wait_for_log(f"requires feature level {TEST_LEVEL}")
         old.build = BUILD
         self.assertEqual(old.start().wait_ready().get_all(), leader.get_all())
 

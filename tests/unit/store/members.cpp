@@ -25,8 +25,8 @@ TEST_CASE("members: a new format waits for every member, and then keeps old node
 
   REQUIRE(members.take_report("old", members.report()).is_ok());
   CHECK(members.reachable_level(/*is_leader=*/false) == 1);
-  REQUIRE(members.reachable_level(/*is_leader=*/true) == kFeatureLevel);
-  members.set_level(kFeatureLevel);
+  REQUIRE(members.reachable_level(/*is_leader=*/true) == kLastAutomaticLevel);
+  members.set_level(kLastAutomaticLevel);
   CHECK(members.admit(newer).is_ok());
   CHECK(members.take_report("old", "").code() == StatusCode::FORMAT_UNSUPPORTED);
   CHECK(members.take_report("new", "{}").code() == StatusCode::PROTOCOL_ERROR);
@@ -50,7 +50,7 @@ TEST_CASE("members: the level is settled once it has risen, or a member prevents
 
   REQUIRE(members.take_report("other", members.report()).is_ok());
   CHECK_FALSE(members.is_level_settled(long_ago_ms));
-  members.set_level(kFeatureLevel);
+  members.set_level(kLastAutomaticLevel);
   CHECK(members.is_level_settled(boot_ms()));
 }
 

@@ -45,6 +45,7 @@ class FixedOwners final : public MetricsSource {
     collect_storage_metrics(found, out);
     collect_membership_metrics(found, out);
     collect_reload_metrics(found, out);
+    collect_encryption_metrics({}, out);
     collect_access_metrics(found, out);
     collect_disk_metrics({}, out);
     collect_plugin_metrics({{"org.x", "1.0", "kvhost.compaction/1", "tiered", 3}}, out);

@@ -1,6 +1,7 @@
 // kvh_store.info: what the node knows, section by section.
 #include "admin/info_sections.hpp"
 
+#include <algorithm>
 #include <array>
 #include <boost/json.hpp>
 #include <string>
@@ -72,7 +73,10 @@ support::NodeSummary node_summary(StoreCore& core) {
     out.id = core.node->id;
     out.version = core.node->version;
     const NodeFindings found = core.node->findings();
-    out.oldest_release = oldest_release(found.feature_level);
+    engine::Engine* const engine = core.engine.load();
+    const bool had_key = engine != nullptr && engine->encryption().was_ever_used();
+    out.oldest_release =
+        oldest_release(std::max(found.feature_level, had_key ? kEncryptionLevel : 0));
     out.clock_skew_ms = found.clock_skew_ms;
     out.max_clock_leap_ms = found.max_clock_leap_ms;
     out.last_reload_failed = found.has_last_reload_failed;
@@ -199,6 +203,7 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   out.security = security_summary(admin.core);
   if (admin.core.node != nullptr) {
     out.filters = admin.core.node->components.filters();
+    if (admin.core.node->encryption) out.encryption = admin.core.node->encryption();
     out.disk = admin.core.node->membership.disk_health();
     if (auto troubles = admin.core.node->components.plugin_troubles(); !troubles.empty()) {
       out.plugin_troubles = std::move(troubles);

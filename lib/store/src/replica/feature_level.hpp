@@ -18,9 +18,11 @@
 namespace kvhost::host {
 
 // Raise this with every new operation or format that a node stores or sends to its peers.
-inline constexpr uint64_t kFeatureLevel = 7;
+inline constexpr uint64_t kFeatureLevel = 8;
 // A cluster rises up to this level as soon as all its members support it.
 inline constexpr uint64_t kLastAutomaticLevel = 7;
+// From this level on, batches and checkpoints may be encrypted.
+inline constexpr uint64_t kEncryptionLevel = 8;
 // From this level on, the leader stores the uptime by which leases age.
 inline constexpr uint64_t kLeaseUptimeLevel = 6;
 // From this level on, members read SSTables of version 2, which travel in checkpoints.
@@ -29,7 +31,7 @@ inline constexpr uint64_t kTableFormat2Level = 5;
 inline constexpr uint64_t kServiceSpaceLevel = 3;
 
 // The release that began each level from kLastAutomaticLevel on.
-inline constexpr std::array<std::string_view, 1> kFirstReleases = {"0.5.0"};
+inline constexpr std::array<std::string_view, 2> kFirstReleases = {"0.5.0", "0.6.0"};
 static_assert(kFirstReleases.size() == kFeatureLevel - kLastAutomaticLevel + 1,
               "each feature level needs the release that began it");
 
@@ -39,6 +41,9 @@ constexpr std::string_view oldest_release(uint64_t level) {
   if (level > kFeatureLevel) return KVHOST_VERSION;
   return kFirstReleases.at(std::max(level, kLastAutomaticLevel) - kLastAutomaticLevel);
 }
+
+// A member whose last report is older counts as silent.
+inline constexpr int64_t kReportLifetimeMs = 10'000;
 
 struct NodeLevels {
   uint64_t supported = kFeatureLevel;

@@ -14,13 +14,12 @@
 namespace kvhost::host {
 namespace {
 
-constexpr int64_t kReportLifetimeMs = 10'000;
 // Nodes that are not members report too, for example before they are added.
 constexpr std::size_t kMostStrangers = 256;
 constexpr std::size_t kMostReportBytes = 1024;
 constexpr std::size_t kMostEndpointBytes = 600;
 
-// A batch version that is not listed here needs the newest level.
+// A batch version that is not listed here needs the newest level. Batches are encrypted later.
 uint64_t level_of_batch(std::string_view batch) {
   if (batch.empty() || batch[0] == 1 || batch[0] == 2) return 1;
   return batch[0] >= 3 && batch[0] <= 6 ? static_cast<uint64_t>(batch[0]) : kFeatureLevel;
@@ -97,6 +96,7 @@ std::string Members::report() const {
                              {"forwards", forwards_ ? 1 : 0},
                              {"reads", boot_ms() < ready_until_ms_ ? 1 : 0}};
   if (levels_.wanted > kLastAutomaticLevel) fields["wanted_level"] = levels_.wanted;
+  keys_.add_to_report(fields);
   if (const ReplicaMonitor* const own = monitor()) fields["disk"] = own->report();
   // Only kvctl needs the endpoints, so they give way.
   for (;; endpoints.erase(std::prev(endpoints.end()))) {
@@ -148,6 +148,8 @@ Status Members::take_report(std::string_view id, std::string_view report, bool h
                 ", but this cluster requires level " + std::to_string(level()) +
                 "; upgrade kvhost on that node"};
   }
+  // The monitor must not see such a peer, because its refusals cause replacements.
+  KVHOST_TRY(keys_.take_report(id, peer.level, fields));
   std::unique_lock lock(mutex_);
   if (peers_.size() > kMostStrangers + (others_ ? others_->size() : 0)) {
     std::erase_if(peers_, [&](const auto& one) {
@@ -165,6 +167,7 @@ Status Members::take_report(std::string_view id, std::string_view report, bool h
 
 void Members::set_others(std::vector<std::string> ids) {
   const std::lock_guard lock(mutex_);
+  keys_.set_others(ids);
   others_ = std::move(ids);
   compare_limits();
 }
@@ -228,6 +231,7 @@ uint64_t Members::wanted_level(uint64_t most) const {
     if (wanted <= most) highest = std::max(highest, wanted);
   };
   consider(levels_.wanted);
+  if (keys_.wants_level()) consider(kEncryptionLevel);
   const int64_t now = boot_ms();
   for (const std::string& id : others_.value_or(std::vector<std::string>())) {
     if (const Peer* const peer = recent(id, now)) consider(peer->wanted_level);
@@ -237,7 +241,8 @@ uint64_t Members::wanted_level(uint64_t most) const {
 
 uint64_t Members::reachable_level(bool is_leader) const {
   const std::lock_guard lock(mutex_);
-  if (!others_) return is_assumed_alone_ ? std::max(levels_.wanted, level()) : level();
+  if (!others_)
+    return is_assumed_alone_ ? std::max(wanted_level(levels_.supported), level()) : level();
   const int64_t now = boot_ms();
   uint64_t lowest = is_leader ? levels_.supported : 1;
   uint64_t in_force = level();
@@ -263,7 +268,25 @@ bool Members::is_level_settled(int64_t since_ms) const {
          });
 }
 
+std::string Members::key_disagreement() const {
+  if (are_known() || is_assumed_alone_) return keys_.disagreement();
+  return "the replication strategy has not named the other members; if this lasts, use a strategy "
+         "that exchanges member reports";
+}
+
+Status Members::admit_encrypted() const {
+  if (keys_.write_key() == engine::kPlaintext || level() >= kEncryptionLevel ||
+      reachable_level(/*is_leader=*/true) >= kEncryptionLevel) {
+    return {};
+  }
+  const std::string cause = key_disagreement();
+  return {StatusCode::NOT_SUPPORTED,
+          "encrypted writes require that all members have reported the same key" +
+              (cause.empty() ? "" : ", but " + cause)};
+}
+
 Status Members::admit(std::string_view batch) const {
+  KVHOST_TRY(admit_encrypted());
   // In a new cluster, a follower may learn the level only with the leader's next report.
   const uint64_t needed = level_of_batch(batch);
   if (needed > level() && needed > reachable_level(/*is_leader=*/true)) {

@@ -19,6 +19,7 @@
 #include "kvhost/status.hpp"
 #include "replica/feature_level.hpp"
 #include "replica/guarded_clock.hpp"
+#include "replica/member_keys.hpp"
 #include "replica/replica_monitor.hpp"
 #include "request/node_facts.hpp"
 
@@ -45,6 +46,12 @@ class Members {
   void set_monitor(ReplicaMonitor* monitor) { monitor_ = monitor; }
   // May be null.
   ReplicaMonitor* monitor() const { return monitor_.load(std::memory_order_acquire); }
+
+  MemberKeys& keys() { return keys_; }
+  // Why the members cannot begin to write with the preferred key, or an empty text.
+  std::string key_disagreement() const;
+  // NOT_SUPPORTED if this node encrypts its batches, and not all members are known to read them.
+  Status admit_encrypted() const;
 
   // The time to stamp batches and judge reads with, or 0 if this node cannot know it.
   uint64_t agreed_time_ms(bool is_leader);
@@ -121,6 +128,7 @@ class Members {
   const MemberLimits limits_;
   const NodeLevels levels_;
   std::atomic<ReplicaMonitor*> monitor_{nullptr};
+  MemberKeys keys_;
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};
   std::atomic<bool> is_assumed_alone_{false};

@@ -12,6 +12,7 @@
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/side_records.hpp"
 #include "kvhost/engine/write_batch.hpp"
+#include "replica/encrypted_batches.hpp"
 #include "replica/skip_entry.hpp"
 #include "request/request_checks.hpp"
 #include "request/write_outcome.hpp"
@@ -25,6 +26,11 @@ constexpr std::chrono::seconds kDigestPatience{10};
 
 kvh_position to_abi(const engine::ReplicationPosition& position) {
   return {position.incarnation, position.term, position.index};
+}
+
+bool is_unreadable(const Status& status) {
+  return status.code() == StatusCode::FORMAT_UNSUPPORTED ||
+         status.code() == StatusCode::ENCRYPTION_KEY_MISSING;
 }
 
 // Tells a strategy the result of each batch that was applied.
@@ -110,6 +116,8 @@ Status StateMachine::failure() const {
   return failure_;
 }
 
+bool StateMachine::has_unreadable_entry() const { return is_unreadable(failure()); }
+
 int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* batches,
                             uint64_t count, uint64_t stride, kvh_results_sink sink,
                             kvh_error* error) {
@@ -124,6 +132,11 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
     const kvh_ordered_batch& batch = detail::strided(batches, stride, i);
     ordered.push_back({batch.now_ms, detail::to_view(batch.bytes)});
   }
+  const auto decrypted = decrypt_batches(ordered);
+  if (!decrypted) {
+    fail(decrypted.error());
+    return detail::write_status(error, decrypted.error());
+  }
   engine::ReplicationPosition position{strategy_, first.incarnation, first.term, first.index};
   for (std::span<const engine::OrderedBatch> rest = ordered; !rest.empty();) {
     // The base must be durable as index 1 before a write ends its offer.
@@ -136,7 +149,7 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
     const Status applied = apply_some(position, rest.first(some), first.index, sink);
     digest_points_.passed(this->applied().index);
     // Newer members have applied this batch, so none may follow it here. NodeWatch ends the node.
-    if (applied.code() == StatusCode::FORMAT_UNSUPPORTED) fail(applied);
+    if (is_unreadable(applied)) fail(applied);
     if (!applied) return detail::write_status(error, applied);
     position.index += some;
     if (compares) begin_comparison(position.index - 1, rest[some - 1].now_ms);
@@ -300,6 +313,7 @@ int32_t StateMachine::commit_install(uint64_t install, kvh_error* error) {
   const auto position = transfer_.commit_install(install);
   if (!position) return detail::write_status(error, position.error());
   static_cast<void>(seal_.reload());
+  if (members() != nullptr) members()->keys().set_stored(engine_.encryption());
   if (monitor() != nullptr) monitor()->installed();
   digest_points_.passed(position->index);
   wake_waiters(position->index);

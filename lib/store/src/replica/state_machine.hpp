@@ -66,6 +66,10 @@ class StateMachine {
   // Makes every further apply() fail with `cause`.
   void fail(Status cause);
   Status failure() const;
+  // Whether this node cannot apply an entry that other members have applied.
+  bool has_unreadable_entry() const;
+  // See kvh_state_facts.erase_through.
+  void set_erase_through(uint64_t index) { erase_through_ = index; }
   // Null if the host keeps none.
   Members* members() const { return place_.members; }
   // Null if the host has none.
@@ -111,6 +115,7 @@ class StateMachine {
   Seal seal_{engine_};
   BaseOffer base_;
   std::atomic<uint64_t> stamp_ms_{0};
+  std::atomic<uint64_t> erase_through_{0};
   std::mutex held_mutex_;
   uint64_t held_bytes_ = 0;
   std::atomic<bool> is_detached_{false};

@@ -82,6 +82,9 @@ void StateMachine::fill_member_slots() {
     if (monitor != nullptr && KVH_COVERS(out, kvh_state_facts, conditions)) {
       out->conditions = monitor->conditions();
     }
+    if (KVH_COVERS(out, kvh_state_facts, erase_through)) {
+      out->erase_through = of(self).erase_through_;
+    }
   };
   table_.make_room = [](void* /*self*/, kvh_bytes directory, uint64_t bytes) noexcept {
     uint64_t usable = 0;

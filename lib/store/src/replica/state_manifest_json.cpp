@@ -10,6 +10,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr uint64_t kFormat = 1;
+// It adds "keys", and only an encrypted checkpoint has it.
+constexpr uint64_t kEncryptedFormat = 2;
 constexpr std::size_t kChecksumDigits = 16;
 
 Status malformed(const std::string& what) {
@@ -49,6 +51,18 @@ Result<engine::StateFile> file_of(const json::value& value) {
                    "\", found \"" + digits.substr(0, 40) + "\"");
 }
 
+Result<std::set<engine::KeyId>> keys_of(const json::object& from) {
+  const json::value* const list = from.if_contains("keys");
+  if (list == nullptr || !list->is_array()) return malformed("expected an array \"keys\"");
+  std::set<engine::KeyId> keys;
+  for (const json::value& one : list->get_array()) {
+    const auto key = engine::parse_key_id(one.is_string() ? std::string(one.get_string()) : "");
+    if (!key || *key == engine::kPlaintext) return malformed("expected key ids in \"keys\"");
+    keys.insert(*key);
+  }
+  return keys;
+}
+
 }  // namespace
 
 std::string manifest_to_json(const engine::StateManifest& manifest) {
@@ -57,13 +71,17 @@ std::string manifest_to_json(const engine::StateManifest& manifest) {
     files.push_back(
         json::object{{"name", file.name}, {"bytes", file.bytes}, {"checksum", hex(file.checksum)}});
   }
-  return json::serialize(json::object{{"format", kFormat},
-                                      {"strategy", manifest.position.strategy},
-                                      {"incarnation", manifest.position.incarnation},
-                                      {"term", manifest.position.term},
-                                      {"index", manifest.position.index},
-                                      {"bytes", manifest.bytes()},
-                                      {"files", std::move(files)}});
+  json::object fields{{"format", manifest.keys.empty() ? kFormat : kEncryptedFormat},
+                      {"strategy", manifest.position.strategy},
+                      {"incarnation", manifest.position.incarnation},
+                      {"term", manifest.position.term},
+                      {"index", manifest.position.index},
+                      {"bytes", manifest.bytes()},
+                      {"files", std::move(files)}};
+  json::array keys;
+  for (const engine::KeyId key : manifest.keys) keys.emplace_back(engine::key_id_text(key));
+  if (!keys.empty()) fields["keys"] = std::move(keys);
+  return json::serialize(fields);
 }
 
 Result<engine::StateManifest> manifest_from_json(std::string_view given) {
@@ -76,11 +94,14 @@ Result<engine::StateManifest> manifest_from_json(std::string_view given) {
   if (failure || !whole.is_object()) return malformed("expected a JSON object");
   const json::object& object = whole.get_object();
   KVHOST_TRY_ASSIGN(const uint64_t format, number(object, "format"));
-  if (format != kFormat) {
-    return malformed("expected format 1, found " + std::to_string(format) +
+  if (format != kFormat && format != kEncryptedFormat) {
+    return malformed("expected format 1 or 2, found " + std::to_string(format) +
                      "; upgrade the node that runs the older version");
   }
   engine::StateManifest manifest;
+  if (format == kEncryptedFormat) {
+    KVHOST_TRY_ASSIGN(manifest.keys, keys_of(object));
+  }
   KVHOST_TRY_ASSIGN(manifest.position.strategy, text(object, "strategy"));
   KVHOST_TRY_ASSIGN(manifest.position.incarnation, number(object, "incarnation"));
   KVHOST_TRY_ASSIGN(manifest.position.term, number(object, "term"));

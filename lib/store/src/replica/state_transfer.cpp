@@ -133,6 +133,11 @@ Result<uint64_t> StateTransfer::begin_install(std::string_view text) {
                       "\"");
   }
   KVHOST_TRY(guard_.admit_offer(manifest.position));
+  for (const engine::KeyId key : manifest.keys) {
+    const Status known = engine::check_key(key, "the checkpoint of another member");
+    if (known) continue;
+    return known.with_message(known.message() + "; add it to [encryption], and send SIGHUP");
+  }
   KVHOST_TRY(admit_install(place_, manifest.position.index, manifest.bytes()));
   const std::lock_guard lock(mutex_);
   if (install_ != 0) {

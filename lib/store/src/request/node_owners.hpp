@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "diagnosis/disk_health.hpp"
+#include "diagnosis/encryption_summary.hpp"
 #include "diagnosis/filter_summary.hpp"
 #include "diagnosis/plugin_trouble.hpp"
 #include "kvhost/abi/store.h"
@@ -124,6 +125,8 @@ struct NodeOwners {
   ReloadView& reloads;
   // Waits up to a second for the process's log to be written, and returns whether it is.
   std::function<bool()> flush_log;
+  // May be empty. It returns nothing on a node that has never had a key.
+  std::function<std::optional<support::EncryptionSummary>()> encryption{};
 
   NodeFindings findings() const {
     NodeFindings found;
