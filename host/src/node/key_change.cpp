@@ -16,16 +16,18 @@ constexpr std::chrono::minutes kUsualErasure{2};
 }  // namespace
 
 bool KeyChange::is_unused() const {
-  return !is_standalone_ && database_.last_sequence() == 0 && may_change_alone();
+  return !is_standalone_ && database_.last_sequence() == 0 && members_.level() < kEncryptionLevel;
 }
 
-// Below kEncryptionLevel a member proposes no encrypted batch, so its key is its own affair. But
-// its peers reject it until they have that key, so a member in plain text waits for them.
-bool KeyChange::may_change_alone() const {
+// No batch may reach a member that lacks its key. Peers check the write key when they connect, but
+// a peer that is connected already would receive batches before the next report.
+bool KeyChange::may_change_alone(engine::KeyId preferred) const {
   if (is_standalone_) return true;
-  if (members_.reachable_level(/*is_leader=*/true) >= kEncryptionLevel) return false;
-  return members_.keys().write_key() != engine::kPlaintext ||
-         (database_.last_sequence() == 0 && database_.applied_position().index == 0);
+  if (preferred == engine::kPlaintext) return members_.level() < kEncryptionLevel;
+  // Its peers would reject a member of a formed cluster until they have the key too.
+  const bool is_in_plaintext_cluster =
+      members_.keys().write_key() == engine::kPlaintext && database_.applied_position().index != 0;
+  return is_unused() && !is_in_plaintext_cluster && !members_.keys().is_contradicted();
 }
 
 Status KeyChange::follow(engine::KeyId preferred) {
@@ -33,7 +35,7 @@ Status KeyChange::follow(engine::KeyId preferred) {
   members_.keys().set_stored(before);
   engine::KeyId key = preferred;
   std::string waits;
-  if (preferred != before.write_key && !may_change_alone()) {
+  if (preferred != before.write_key && !may_change_alone(preferred)) {
     waits = members_.key_disagreement();
     if (!waits.empty() || members_.level() < kEncryptionLevel) key = before.write_key;
   }

@@ -25,7 +25,7 @@ class KeyChange {
   KeyChange(engine::Engine& database, Members& members, bool is_standalone, engine::Logger& log)
       : database_(database), members_(members), is_standalone_(is_standalone), log_(log) {}
 
-  // Whether this node holds no data, and no other member can have received a batch with its key.
+  // Whether this node is a member that holds no data, and knows of no agreed key.
   bool is_unused() const;
 
   // Makes `preferred` the write key if that is due. It may block for a flush. It fails only if
@@ -37,7 +37,7 @@ class KeyChange {
   std::string obstacle() const { return obstacle_.empty() ? log_obstacle_ : obstacle_; }
 
  private:
-  bool may_change_alone() const;
+  bool may_change_alone(engine::KeyId preferred) const;
 
   engine::Engine& database_;
   Members& members_;

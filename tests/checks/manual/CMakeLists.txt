@@ -53,7 +53,7 @@ endfunction()
 
 kvhost_add_page_test(README.md)
 foreach(page HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING
-    COMPARE PROXIES)
+    COMPARE PROXIES ENCRYPTION)
   kvhost_add_page_test(docs/operating/${page}.md)
 endforeach()
 foreach(page applications/CONCEPTS applications/WATCH applications/LEASES protocols/http protocols/resp)

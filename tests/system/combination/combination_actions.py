@@ -10,6 +10,7 @@ from combination_cluster import ClusterFieldTest, ask, empty, insist
 from combination_load import assert_same, listing
 from etcd_api import ETCD
 from disk.full_disk_test import delete, fill, try_put
+from keys import Key, fingerprint, summary, use_keys, with_keys
 from nodes import Node, kvctl, wait_until
 from plugins.reload_test import change
 from secure import HTTP, RESP, TCP, Client, Redis, token
@@ -44,7 +45,7 @@ class ActionsFieldTest(ClusterFieldTest):
 
     def stop_and_verify(self, node):
         self.random.choice((Node.stop, Node.kill))(node)
-        kvctl("verify", node.data)
+        kvctl("verify", node.data, *self.key_options())
 
     def restart_all(self, reconfigure):
         for node in self.in_any_order():
@@ -87,6 +88,27 @@ class ActionsFieldTest(ClusterFieldTest):
             self.assertEqual(len(ask(node, "plugin", "reload")["changes"]), len(REPLACEABLE))
             self.assertNotIn("changed", node.kvctl("plugin", "list").stdout)
 
+    def rotate_key(self):
+        """The first call turns encryption on. The backups need every key, so none is removed."""
+        self.keys.insert(0, Key())
+        first, *others = self.in_any_order()
+        use_keys([first], *self.keys)
+        self.load.wait_for_progress()
+        use_keys(others, *self.keys)
+        self.meanwhile("restart_one", "compact", "transfer_leadership", "back_up")
+        for node in self.group:
+            wait_until(lambda: summary(node).get("write_key") == self.keys[0].id,
+                       f"{node.id} writes with the new key")
+
+    def start_without_key(self):
+        if not self.keys:
+            self.rotate_key()
+        self.stop_and_verify(node := self.any_member())
+        before = fingerprint(node.data)
+        self.assertEqual(with_keys(node, Key()).start().exit_code(), 78)
+        self.assertEqual(fingerprint(node.data), before)
+        with_keys(node, *self.keys).start().wait_ready()
+
     def compact(self):
         ask(self.any_member(), "compact")
 
@@ -95,7 +117,7 @@ class ActionsFieldTest(ClusterFieldTest):
         ask(self.any_member(), "service", "backup", "now")
         before = listing(self.any_member())[0]
         path = ask(self.any_member(), "backup", "create", self.folder / "backups")["path"]
-        kvctl("backup", "verify", path)
+        kvctl("backup", "verify", path, *self.key_options())
         version = listed(self.folder / "backups")[path.rpartition("/")[2]]["last_sequence"]
         self.assertGreaterEqual(version, before)
         self.backups.append((path, self.load.state_at(version)))
@@ -103,7 +125,7 @@ class ActionsFieldTest(ClusterFieldTest):
     def restore(self, state, place, *options):
         for node in self.group:
             empty(node)
-        insist("cluster", "restore", place, self.any_member().data, *options)
+        insist("cluster", "restore", place, self.any_member().data, *options, *self.key_options())
         for node in self.start(self.group):
             version, restored = listing(node)
             assert_same(sorted(restored.items()), sorted(state.items()), f"the restored {node.id}")
@@ -205,4 +227,4 @@ class ActionsFieldTest(ClusterFieldTest):
 
 ACTIONS = ["restart_members", "transfer_leadership", "reload_files", "upgrade_plugins", "compact",
            "back_up", "restore_backup", "restore_point_in_time", "replace_member", "undo",
-           "fill_disk", "compare_replicas"]
+           "fill_disk", "compare_replicas", "rotate_key", "start_without_key"]

@@ -10,6 +10,7 @@ from combination_clients import CLIENTS, START
 from combination_load import Load
 from etcd_api import ETCD
 from disk.full_disk_test import SMALL, SmallDisks
+from keys import with_keys
 from nodes import BUILD, PATIENCE_S, kvctl, wait_until
 from plugins.reload_test import install_copy
 from secure import Authority, bearer, token
@@ -56,6 +57,7 @@ class ClusterFieldTest(SmallDisks, TlsFieldTest):
         self.has_small_disks = True
         self.skips = []
         self.loads = []
+        self.keys = []  # the preferred one first
         self.login = "early", token("early")
         environment = mock.patch.dict(os.environ, KVCTL_CACERT=str(self.ca.crt),
                                       KVCTL_TOKEN=token("root"))
@@ -95,7 +97,11 @@ class ClusterFieldTest(SmallDisks, TlsFieldTest):
         node.config |= {"history.retention": "1h", "security.stored_users": True,
                         "metrics.options.listen": f"{node.host}:12112"}
         node.config["transport"].append({"plugin": "etcd", "options.listen": f"{node.host}:{ETCD}"})
-        return node
+        return with_keys(node, *self.keys)
+
+    def key_options(self):
+        """What an offline command needs in order to read the data."""
+        return ("--config", self.group[0].config_file) if self.keys else ()
 
     def add_stored_user(self, name):
         """Returns the name and the token. A rotation, unlike an addition, can be repeated."""
@@ -123,7 +129,8 @@ class ClusterFieldTest(SmallDisks, TlsFieldTest):
     def is_archive_whole(self):
         for node in self.group:
             ask(node, "service", "backup", "copy-history")
-        done = kvctl("--output", "json", "backup", "verify", self.archive, check=False)
+        done = kvctl("--output", "json", "backup", "verify", self.archive, *self.key_options(),
+                     check=False)
         self.assertIn(done.returncode, (0, CORRUPT), done)
         for damage in json.loads(done.stdout)["damage"]:
             print(damage)
@@ -137,4 +144,4 @@ class ClusterFieldTest(SmallDisks, TlsFieldTest):
         for node in self.group:
             node.stop()
         for node in self.group:
-            kvctl("verify", node.data)
+            kvctl("verify", node.data, *self.key_options())

@@ -1,13 +1,10 @@
 """A member with corrupt files replaces itself, but only when the cluster can do without them."""
 import os
 import shutil
-import struct
-import unittest
 
 from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads, file_contents
-from nodes import BUILD, find, flip_bytes, kvctl, overwrite, wait_until
-
-FATAL_SYNC = BUILD / "tests/system/strategy_change/libkvhost_fatal_sync.so"
+from fatal_sync import arm, with_fatal_sync
+from nodes import find, flip_bytes, kvctl, wait_until
 
 
 def flip_middle(path):
@@ -204,14 +201,11 @@ class Refusals:
 
 class Kills:
     def test_the_member_dies_at_its_syncs(self):
-        if not FATAL_SYNC.exists():
-            raise unittest.SkipTest("this build cannot preload a library")
         _, victim, _ = nodes = self.filled_cluster()
         victim.stop()
         corrupt_manifest(victim)
         tables = file_contents(victim.data)
-        (counter := self.folder / "syncs").write_bytes(bytes(8))
-        victim.environment = {"LD_PRELOAD": str(FATAL_SYNC), "KVHOST_SYNCS_LEFT": str(counter)}
+        with_fatal_sync(victim)
 
         def is_replaced():
             return (victim.data / "damaged").exists() and not (victim.data / "REJOIN").exists()
@@ -224,12 +218,12 @@ class Kills:
             syncs = syncs + 1 + syncs // 12 if step == marker else 1
             marker, kills = step, kills + 1
             self.assertLess(kills, 200)
-            overwrite(counter, 0, struct.pack("q", syncs))
+            arm(victim, syncs)
             victim.start()
             wait_until(lambda: not victim.is_running() or is_replaced(), "it dies or finishes")
             self.assertIn(victim.process.poll(), (None, -9))
         print(f"the member was killed {kills} times")
-        overwrite(counter, 0, bytes(8))
+        arm(victim, 0)
         if victim.is_running():
             victim.kill()
         victim.start()

@@ -159,6 +159,16 @@ class Node:
         self.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
 
+    def reload(self):
+        """Sends SIGHUP, and returns whether the node accepted its files."""
+        def outcomes():
+            return self.log().count("reloaded: "), self.log().count("nothing was changed")
+        before = outcomes()
+        self.write_config()
+        self.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: outcomes() != before, f"{self.id} has reloaded")
+        return outcomes()[0] > before[0]
+
     def wipe(self):
         shutil.rmtree(self.data)
 

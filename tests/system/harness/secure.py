@@ -4,13 +4,12 @@ import contextlib
 import hashlib
 import http.client
 import json
-import signal
 import socket
 import ssl
 import struct
 import subprocess
 
-from nodes import PATIENCE_S, FieldTest, Reply, wait_until
+from nodes import PATIENCE_S, FieldTest, Node, Reply, wait_until
 
 HTTP, TCP, RESP, METRICS = 18080, 19090, 16380, 12112
 OK, UNAUTHENTICATED, FORBIDDEN = 0, 6, 7
@@ -231,16 +230,7 @@ class SecureFieldTest(FieldTest):
         self.addCleanup(client.close)
         return client
 
-    @staticmethod
-    def reload(node):
-        """Sends SIGHUP, and returns whether the node accepted its files."""
-        def outcomes():
-            return node.log().count("reloaded: "), node.log().count("nothing was changed")
-        before = outcomes()
-        node.write_config()
-        node.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: outcomes() != before, f"{node.id} has reloaded")
-        return outcomes()[0] > before[0]
+    reload = staticmethod(Node.reload)
 
     @staticmethod
     def audit(node, **wanted):

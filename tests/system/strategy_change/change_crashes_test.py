@@ -2,33 +2,22 @@
 
 The syncs of raft's own log bypass the C library, so they are not among these points.
 """
-import struct
 import sys
 import threading
 import time
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from changes import EXAMPLE, LEADER_FOLLOWER, NONE, RAFT, ChangeFieldTest, command, state
-from nodes import BUILD, overwrite, wait_until
-
-FATAL_SYNC = BUILD / "tests/system/strategy_change/libkvhost_fatal_sync.so"
-
-
-def arm(node, syncs):
-    overwrite(node.environment["KVHOST_SYNCS_LEFT"], 0, struct.pack("q", syncs))
+from fatal_sync import arm, with_fatal_sync
+from nodes import wait_until
 
 
 class CrashFieldTest(ChangeFieldTest):
     def node(self, config=None):
-        if not FATAL_SYNC.exists():
-            raise unittest.SkipTest("this build cannot preload a library")
-        node = super().node(config)
+        node = with_fatal_sync(super().node(config))
         # Loading plugins is most of what a start costs.
         del node.config["transport"][2:], node.config["metrics.options.listen"]
         node.config["metrics.plugin"] = "none"
-        (counter := node.config_file.with_suffix(".syncs")).write_bytes(bytes(8))
-        node.environment = {"LD_PRELOAD": str(FATAL_SYNC), "KVHOST_SYNCS_LEFT": str(counter)}
         return node
 
     def settled_strategy(self):

@@ -51,6 +51,9 @@ TEST_CASE("healing keeps its rules in random stories, which reach every decision
     INFO(decision.name);
     CHECK(tally.contains(decision.name));
   });
+  CHECK(tally.contains("a member changes its key"));
+  CHECK(tally.contains("a member lacks its key"));
+  CHECK(tally.contains("a peer is rejected for its key"));
 }
 
 }  // namespace kvhost::simulation

@@ -42,7 +42,7 @@ void Links::dial(const lf::Member& member) {
   // Both sides send their greetings before they read the other's.
   const auto greet = [&](Strategy& from, Strategy& to, bool is_dialed) {
     return [&to, &world, is_dialed, hello = from.replica().own_hello(""),
-            report = from.monitor().report()](lf::PeerHello& admitted) {
+            report = from.keys.with_keys(from.monitor().report())](lf::PeerHello& admitted) {
       Status verdict;
       to.feed([&](lf::Replica& replica, lf::Actions& out) {
         replica.greeted(admitted = hello, world.time.now(), out);
@@ -73,13 +73,15 @@ void Links::add(Machine& peer, uint64_t session, const lf::PeerHello& hello) {
 }
 
 Status Links::take_report(const std::string& id, const boost::json::value& report, bool is_dialed) {
+  KVHOST_TRY(own_.keys.take_report(id, report));
   const std::vector<lf::Member> others = own_.replica().others();
   return own_.monitor().take_report(
       id, &report, {std::ranges::count(others, id, &lf::Member::id) != 0, is_dialed});
 }
 
 void Links::ping(lf::NodeKey to) {
-  call(to, [id = own_.machine.id, report = own_.monitor().report()](Strategy& peer) {
+  const boost::json::value report = own_.keys.with_keys(own_.monitor().report());
+  call(to, [id = own_.machine.id, report](Strategy& peer) {
     if (!peer.links.take_report(id, report, false)) return peer.links.drop(lf::node_key(id));
     Timeline& time = peer.world.time;
     if (!peer.world.are_reports_late || !time.one_in(4)) return;

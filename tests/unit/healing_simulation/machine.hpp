@@ -8,7 +8,9 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "kvhost/engine/encryption.hpp"
 #include "support/crash_file_system.hpp"
 #include "unit/healing_simulation/timeline.hpp"
 #include "unit/leader_follower/sim_node.hpp"
@@ -38,6 +40,7 @@ struct Disk {
   Block block = Block::kIntact;
   bool is_unopenable = false;  // the MANIFEST or the log is corrupt
   bool is_seed = false;
+  engine::KeyId write_key = engine::kPlaintext;
   // For the Record.
   Nanos alarmed_at = 0;  // when the member began to report a difference
   bool is_rolled_back = false;
@@ -73,6 +76,7 @@ struct Machine {
   const std::string address;
   lf::Members peers;  // as its configuration lists them, with itself
   bool may_bootstrap = false;
+  std::vector<engine::KeyId> keys;  // as its provider returns them
   std::unique_ptr<engine::testing::CrashFileSystem> files;
   Disk disk;
 

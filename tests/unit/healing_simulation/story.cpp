@@ -16,7 +16,9 @@ constexpr uint64_t kAmpleSpace = uint64_t{1} << 40;
 
 class Story {
  public:
-  Story(uint64_t seed, bool is_verbose, Tally& tally) : world_(seed, is_verbose, tally) {}
+  Story(uint64_t seed, bool is_verbose, Tally& tally) : world_(seed, is_verbose, tally) {
+    if (seed % 5 == 0) world_.keys = {++last_key_};
+  }
   Outcome run();
 
  private:
@@ -29,6 +31,7 @@ class Story {
   void take_down(Machine& machine, Ending how);
   void start_later(Machine& machine, Nanos delay);
   void take_snapshots();
+  void reload_keys(Machine& machine) const;
   void fail_reads_for(Machine& machine, Nanos time);
 
   // Processes and links.
@@ -46,6 +49,9 @@ class Story {
   void promote(Machine& /*machine*/) { administrator_.promote(); }
   void move(Machine& machine);
   void change_members(Machine& machine);
+  // Keys.
+  void rotate_key(Machine& machine);
+  void give_wrong_key(Machine& machine);
   // Disks.
   void bad_block(Machine& machine);
   void bad_manifest(Machine& machine);
@@ -67,6 +73,8 @@ class Story {
   std::deque<std::function<void()>> undos_;
   std::set<const Machine*> unreliable_;
   bool has_changed_members_ = false;
+  engine::KeyId last_key_ = 0;
+  std::set<const Machine*> with_wrong_key_;
 };
 
 Machine& Story::some_member() {
@@ -190,6 +198,36 @@ void Story::change_members(Machine& machine) {
     administrator_.replace(machine.id);
     snapshots_.erase(&machine);
   }
+}
+
+// ---- keys
+
+void Story::rotate_key(Machine& machine) {
+  note(machine, "a rotation begins", false);
+  world_.keys.insert(world_.keys.begin(), ++last_key_);
+  for (Machine& member : world_.machines) {
+    lift(time_.one_in(2) ? time_.below(kSecond) : some_time(), member.name() + " reloads its keys",
+         true, [this, &member] {
+           if (!with_wrong_key_.contains(&member)) reload_keys(member);
+         });
+  }
+}
+
+void Story::give_wrong_key(Machine& machine) {
+  if (!with_wrong_key_.insert(&machine).second) return;
+  note(machine, "restarted with a wrong key");
+  take_down(machine, Ending::kStop);
+  machine.keys = {++last_key_};
+  lift(some_time(), machine.name() + " gets the right keys", true, [this, &machine] {
+    with_wrong_key_.erase(&machine);
+    reload_keys(machine);
+    world_.start(machine);
+  });
+}
+
+// The operator drops no key, so that every snapshot can be opened.
+void Story::reload_keys(Machine& machine) const {
+  machine.keys.insert(machine.keys.begin(), world_.keys.begin(), world_.keys.end());
 }
 
 // ---- disks
@@ -318,6 +356,7 @@ Outcome Story::run() {
   for (uint64_t i = time_.below(3) + (is_harmless ? 2 : 0); i > 0; --i) {
     kinds.push_back(kHarmless[time_.below(kHarmless.size())]);
   }
+  if (!world_.keys.empty()) kinds.insert(kinds.end(), {&Story::rotate_key, &Story::give_wrong_key});
   record_.expect_no_healing(is_harmless);
   for (uint64_t events = time_.between(2, 7); events > 0 && !time_.has_ended(); --events) {
     (this->*kinds[time_.below(kinds.size())])(some_member());

@@ -64,6 +64,7 @@ void Strategy::attach(host::DiskMonitor& monitor) {
     replica.state_durable(state_.applied.index);
     replica.start(world.time.now(), out);
   });
+  keys.step();
   after(world.time.below(kTick), [this] { tick(); });
   links.start();
 }
@@ -86,6 +87,7 @@ void Strategy::after(Nanos delay, std::function<void()> then) const {
 
 void Strategy::tick() {
   after(kTick, [this] { tick(); });
+  if (machine.hangs_since == 0) keys.step();
   feed([&](lf::Replica& replica, lf::Actions& out) {
     replica.tick(world.time.now(), out);
     lf::heed_host(replica, monitor_->conditions(), out);

@@ -10,6 +10,7 @@
 
 #include "kvhost/healing/disk_monitor.hpp"
 #include "unit/healing_simulation/copies.hpp"
+#include "unit/healing_simulation/keys.hpp"
 #include "unit/healing_simulation/links.hpp"
 #include "unit/healing_simulation/world.hpp"
 
@@ -56,6 +57,7 @@ class Strategy final : public host::Ordering {
   World& world;
   Machine& machine;
   Disk& disk;
+  Keys keys{*this};
   Links links{*this};
   Copies copies{*this};
 

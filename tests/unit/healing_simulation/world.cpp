@@ -26,7 +26,9 @@ std::string corruption_of(const Disk& disk) {
 }  // namespace
 
 Machine& World::add_machine(const std::string& id) {
-  return machines.emplace_back(id, "m" + std::to_string(machines.size() + 1) + ":1");
+  Machine& machine = machines.emplace_back(id, "m" + std::to_string(machines.size() + 1) + ":1");
+  machine.keys = keys;
+  return machine;
 }
 
 Machine* World::at(const std::string& address) {
@@ -38,6 +40,12 @@ void World::start(Machine& machine) {
   if (machine.process != nullptr || machine.is_retired) return;
   ++machine.run;
   machine.exit = run_main(machine);
+  if (machine.exit.code() == StatusCode::ENCRYPTION_KEY_MISSING) {
+    // The operator starts it again with the key.
+    time.narrate(machine.name() + " lacks its key");
+    record.count("a member lacks its key");
+    machine.exit = {};
+  }
   if (!machine.exit) record.exited(machine);
 }
 
@@ -49,6 +57,10 @@ Status World::run_main(Machine& machine) {
     machine.disk = {};
     KVHOST_TRY(host::write_feature_level(files, kDataDir, host::kHealingLevel));
     KVHOST_TRY(host::replace_file(files, kDataDir, "CURRENT", ""));
+  }
+  const engine::KeyId key = machine.disk.write_key;
+  if (key != engine::kPlaintext && std::ranges::count(machine.keys, key) == 0) {
+    return {StatusCode::ENCRYPTION_KEY_MISSING, "the key of the MANIFEST is missing"};
   }
   if (const std::string cause = corruption_of(machine.disk); !cause.empty()) {
     KVHOST_TRY_ASSIGN(rejoin,

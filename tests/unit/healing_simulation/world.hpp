@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "unit/healing_simulation/machine.hpp"
 #include "unit/healing_simulation/record.hpp"
@@ -35,6 +36,7 @@ class World {
   std::deque<Machine> machines;
   std::multiset<std::pair<const Machine*, const Machine*>> cuts;
   bool are_reports_late = false;
+  std::vector<engine::KeyId> keys;  // that a new machine gets
 
  private:
   Status run_main(Machine& machine);

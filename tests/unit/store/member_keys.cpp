@@ -34,16 +34,18 @@ TEST_CASE_METHOD(KeyedPair, "member keys: only a common key raises the level to 
   CHECK_THAT(own.key_disagreement(), Catch::Contains("upgrade kvhost"));
   REQUIRE(hear().is_ok());
   CHECK_THAT(own.key_disagreement(), Catch::Contains("peer prefers no encryption"));
+  CHECK(own.keys().is_contradicted());
   CHECK(own.reachable_level(/*is_leader=*/true) == kLastAutomaticLevel);
 
   peer.keys().configure(kNewKey, {kNewKey});
   REQUIRE(hear().is_ok());
   CHECK(own.key_disagreement().empty());
+  CHECK_FALSE(own.keys().is_contradicted());
   CHECK(own.reachable_level(/*is_leader=*/true) == kEncryptionLevel);
   CHECK(own.reachable_level(/*is_leader=*/false) == 1);
 }
 
-TEST_CASE_METHOD(KeyedPair, "member keys: no encrypted batch is proposed below level 8") {
+TEST_CASE_METHOD(KeyedPair, "member keys: no encrypted batch is proposed before an agreement") {
   engine::WriteBatch batch;
   batch.put(0, "key", "value");
   own.keys().configure(kNewKey, {kNewKey});
@@ -51,7 +53,10 @@ TEST_CASE_METHOD(KeyedPair, "member keys: no encrypted batch is proposed below l
   CHECK(own.admit(batch.bytes()).is_ok());
   own.keys().set_stored({kNewKey, {}});
   CHECK(own.admit(batch.bytes()).code() == StatusCode::NOT_SUPPORTED);
-  own.set_level(kEncryptionLevel);
+  peer.keys().configure(kNewKey, {kNewKey});
+  REQUIRE(hear().is_ok());
+  CHECK(own.admit(batch.bytes()).is_ok());
+  own.keys().configure(kOldKey, {kOldKey, kNewKey});
   CHECK(own.admit(batch.bytes()).is_ok());
 }
 

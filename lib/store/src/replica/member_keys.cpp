@@ -129,6 +129,15 @@ std::string MemberKeys::disagreement() const {
   return {};
 }
 
+bool MemberKeys::is_contradicted() const {
+  const detail::MutexLock lock(mutex_);
+  const int64_t now_ms = boot_ms();
+  return std::ranges::any_of(others_, [now_ms, own = preferred_](const auto& one) {
+    const std::optional<Report>& report = one.second;
+    return report && now_ms - report->heard_ms < kReportLifetimeMs && report->preferred != own;
+  });
+}
+
 bool MemberKeys::wants_level() const {
   {
     const detail::MutexLock lock(mutex_);

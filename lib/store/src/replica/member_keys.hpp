@@ -45,6 +45,8 @@ class MemberKeys {
   // Why the preferred key cannot become the write key yet, with the remedy. It is empty if all
   // members have recently reported the same preference.
   std::string disagreement() const;
+  // Whether a member has recently reported another preference.
+  bool is_contradicted() const;
   // Whether the members agree, and this node's files or batches need kEncryptionLevel.
   bool wants_level() const;
   // Why `key` must stay configured for the sake of another member, or an empty text.

@@ -275,10 +275,10 @@ std::string Members::key_disagreement() const {
 }
 
 Status Members::admit_encrypted() const {
-  if (keys_.write_key() == engine::kPlaintext || level() >= kEncryptionLevel ||
-      reachable_level(/*is_leader=*/true) >= kEncryptionLevel) {
-    return {};
-  }
+  if (keys_.write_key() == engine::kPlaintext || level() >= kEncryptionLevel) return {};
+  // A rotation may begin before a follower has learned the level from its leader.
+  if (reachable_level(/*is_leader=*/true) >= kEncryptionLevel) has_agreed_on_key_ = true;
+  if (has_agreed_on_key_) return {};
   const std::string cause = key_disagreement();
   return {StatusCode::NOT_SUPPORTED,
           "encrypted writes require that all members have reported the same key" +

@@ -132,6 +132,7 @@ class Members {
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};
   std::atomic<bool> is_assumed_alone_{false};
+  mutable std::atomic<bool> has_agreed_on_key_{false};
   std::atomic<bool> is_full_{false};
   std::atomic<bool> forwards_{true};
   std::atomic<int64_t> ready_until_ms_{0};  // boot time

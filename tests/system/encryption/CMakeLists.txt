@@ -1,0 +1,2 @@
+# Encryption at rest on running nodes.
+kvhost_add_python_tests()
