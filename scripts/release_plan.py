@@ -8,7 +8,7 @@ STRATEGIES = ("leader-follower", "raft")
 # The system tests that run the manual, package it or compare it with the product.
 MANUAL = "'^manual:|^recipes:|^package: (lintian|the first hour)| (prometheus|version)_test[.]'"
 # Of the tests with the label `release`, these need no outside program.
-LONG_TESTS = "'^(combination|strategy_change):'"
+LONG_TESTS = "'^(combination|encryption|strategy_change):'"
 
 
 class Part(NamedTuple):

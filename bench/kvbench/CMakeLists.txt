@@ -31,7 +31,7 @@ function(kvbench_worker name adapter)
   target_link_libraries(kvbench_scale_${name} PRIVATE ${KVHOST_ALLOCATOR} ${ARGN})
 endfunction()
 
-kvbench_worker(kvhost kvhost_database.cpp kvhost::core)
+kvbench_worker(kvhost kvhost_database.cpp kvhost::encryption)
 # The tests run both programs.
 add_dependencies(kvbench_worker_kvhost kvbench_scale_kvhost)
 

@@ -16,6 +16,7 @@ Engine engine(const fs::path& programs, const std::string& name) {
   // The HyperClockCache is made for entries of one size.
   if (name == "rocksdb-blob") return with("rocksdb-release", {"KVBENCH_BLOBS=1", "KVBENCH_LRU=1"});
   if (name == "kvhost-history") return with("kvhost", {"KVBENCH_HISTORY=1"});
+  if (name == "kvhost-encrypted") return with("kvhost", {"KVBENCH_ENCRYPTED=1"});
   if (name.starts_with("kvhost-")) {
     return with("kvhost", {"KVBENCH_POLICY=" + name.substr(name.find('-') + 1)});
   }

@@ -1,6 +1,7 @@
 // kvhost behind the face of kvbench. KVBENCH_POLICY names the compaction policy to measure, with
 // its defaults; leveled without it. KVBENCH_WAL_SYNC=interval syncs the log of rows without sync
 // every 10 ms, as a node can be told to. KVBENCH_HISTORY sets a retention of one hour.
+// KVBENCH_ENCRYPTED turns encryption at rest on.
 #include <cstdlib>
 #include <memory>
 #include <string>
@@ -98,7 +99,12 @@ class KvhostDatabase final : public Database {
     if (std::getenv("KVBENCH_HISTORY") != nullptr)
       options.history_retention = std::chrono::hours(1);
     engine::enable_mapped_writes();
+    engine::KeyId key = engine::kPlaintext;
+    if (std::getenv("KVBENCH_ENCRYPTED") != nullptr) {
+      key = must(engine::add_key(std::string(32, 'k')), "add_key");
+    }
     engine_ = must(engine::Engine::open(settings.directory, options, environment()), "open");
+    must(engine_->set_key(key), "set_key");
   }
   ~KvhostDatabase() override { must(engine_->close(), "close"); }
 

@@ -53,8 +53,8 @@ po::options_description describe(Arguments& to) {
       "the engines to compare with: rocksdb-newest, rocksdb-release (default: the first of these "
       "that is built), or all. RocksDB with BlobDB: rocksdb-blob. kvhost with other "
       "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. kvhost with a "
-      "retention: kvhost-history. Any other NAME runs kvbench_worker_NAME from this program's "
-      "directory");
+      "retention: kvhost-history; with encryption: kvhost-encrypted. Any other NAME runs "
+      "kvbench_worker_NAME from this program's directory");
   add("lz4", po::bool_switch(&to.lz4), "use LZ4 compression in every engine");
   add("json", po::value(&to.json_file), "write the results to this JSON file");
   add("svg", po::value(&to.svg_file), "plot ratios and throughput in this SVG file");

@@ -41,5 +41,5 @@ class Raft(Standalone):
     strategy = "raft"
 
 
-class LeaderFollower(Standalone):
+class LeaderFollower(Standalone):  # release check
     strategy = "leader-follower"
