@@ -328,10 +328,10 @@ TEST_CASE("history: a closed file of a newer format fails the read, and stays") 
     closed_files(story);
   }
   const std::string path = "db/history/" + closed_files(story)[1].name();
-  story.disk.flip_bits(path, 8, 3);
+  story.disk.flip_bits(path, 8, 2);
   CHECK(story.engine().snapshot_at(Moment::of_version(3)).status().code() ==
         StatusCode::FORMAT_UNSUPPORTED);
-  story.disk.flip_bits(path, 8, 3);
+  story.disk.flip_bits(path, 8, 2);
   CHECK(state_at(story, 3) == "a=2 b=1");
   CHECK(story.engine().history_statistics().gaps == 0);
 }

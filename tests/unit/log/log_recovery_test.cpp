@@ -308,10 +308,10 @@ TEST_CASE("an unknown format version is refused, not guessed at") {
   LogWorld world;
   world.start();
   world.lose_power();
-  world.damage("/wal/000001.log", 8, std::string("\x02\0\0\0", 4));
+  world.damage("/wal/000001.log", 8, std::string("\x03\0\0\0", 4));
   const Status status = world.refused();
   CHECK(status.code() == StatusCode::FORMAT_UNSUPPORTED);
-  CHECK_THAT(status.message(), Catch::Contains("expected format version 1, found 2"));
+  CHECK_THAT(status.message(), Catch::Contains("expected format version 1 or 2, found 3"));
 }
 
 TEST_CASE("recovery starts where the caller says, also beyond a tail that was given up") {

@@ -153,11 +153,11 @@ TEST_CASE("a block of another file or place is not taken for this one's") {
 TEST_CASE("a later format version is refused with its number") {
   const BuiltTable table = build_table(small_options(Codec::kNone), small_model());
   std::string later = table.bytes;
-  store_fixed32(later.data() + later.size() - kTableFooterBytes + 96, 3);
+  store_fixed32(later.data() + later.size() - kTableFooterBytes + 96, 4);
   const auto reader = try_open(later);
   REQUIRE_FALSE(reader);
   CHECK(reader.error().to_string() ==
-        "format-unsupported: test.sst: table format version: expected 2, found 3");
+        "format-unsupported: test.sst: table format version: expected 3, found 4");
 }
 
 // A footer that is forged throughout, checksum included: only its claims lie.
