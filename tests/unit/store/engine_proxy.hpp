@@ -98,6 +98,9 @@ class EngineProxy final : public engine::Engine {
   }
   uint64_t tracked_from(uint32_t space) override { return real_->tracked_from(space); }
   void start_writes() override { real_->start_writes(); }
+  Status set_key(engine::KeyId key) override { return real_->set_key(key); }
+  engine::EncryptionState encryption() override { return real_->encryption(); }
+  Result<engine::KeyUsage> key_usage() override { return real_->key_usage(); }
   engine::HistoryStatistics history_statistics() override {
     engine::HistoryStatistics statistics;
     statistics.is_enabled = has_retention;
