@@ -4,7 +4,6 @@
 #include <map>
 
 #include "backup/checked_copy.hpp"
-#include "encryption/stored_keys.hpp"
 #include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -12,6 +11,7 @@
 #include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
+#include "version/stored_keys.hpp"
 
 namespace kvhost::engine {
 

@@ -3,10 +3,10 @@
 // 1. The MANIFEST changes first. Its key is the write key, so a restart resumes the rest.
 // 2. The WAL and the history begin new files, and a flush releases the older segments.
 // 3. The compaction driver rewrites the tables, and the history's older files expire.
-#include "encryption/stored_keys.hpp"
 #include "engine/engine_impl.hpp"
 #include "engine/memory_guard.hpp"
 #include "version/file_names.hpp"
+#include "version/stored_keys.hpp"
 
 namespace kvhost::engine {
 namespace {

@@ -2,7 +2,6 @@
 #include <set>
 
 #include "compaction/merge_part.hpp"
-#include "encryption/stored_keys.hpp"
 #include "file/file_tree.hpp"
 #include "format/merging_iterator.hpp"
 #include "kvhost/engine/repair.hpp"
@@ -15,6 +14,7 @@
 #include "verify/table_sequence.hpp"
 #include "version/file_names.hpp"
 #include "version/identity_rules.hpp"
+#include "version/stored_keys.hpp"
 
 namespace kvhost::engine {
 

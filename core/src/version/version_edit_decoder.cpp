@@ -1,9 +1,9 @@
 #include <algorithm>
 
 #include "base/coding.hpp"
+#include "sstable/table_options.hpp"
 #include "version/file_metadata_coding.hpp"
 #include "version/version_edit.hpp"
-#include "sstable/table_options.hpp"
 #include "version/version_edit_fields.hpp"
 
 namespace kvhost::engine {

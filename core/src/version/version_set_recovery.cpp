@@ -3,7 +3,6 @@
 #include <unordered_set>
 #include <utility>
 
-#include "encryption/stored_keys.hpp"
 #include "file/passing_error.hpp"
 #include "kvhost/shell_text.hpp"
 #include "version/database_directory.hpp"
@@ -11,6 +10,7 @@
 #include "version/identity_rules.hpp"
 #include "version/manifest_reader.hpp"
 #include "version/manifest_writer.hpp"
+#include "version/stored_keys.hpp"
 #include "version/version_builder.hpp"
 #include "version/version_set.hpp"
 

@@ -121,10 +121,10 @@ TEST_CASE("layering: forbidden includes are recognised") {
 
 TEST_CASE("layering: inside core, includes go to the left only") {
   const std::map<std::string, int> rank = {
-      {"base", 0},    {"file", 1},       {"format", 1},  {"cache", 1},
-      {"log", 2},     {"memtable", 2},   {"sstable", 2}, {"journal", 3},
-      {"version", 3}, {"compaction", 4}, {"history", 3}, {"verify", 4},
-      {"state", 7},   {"backup", 6},     {"repair", 5},  {"engine", 7}};
+      {"base", 0},    {"file", 1},       {"format", 1},  {"cache", 1},   {"encryption", 2},
+      {"log", 3},     {"memtable", 3},   {"sstable", 3}, {"journal", 4}, {"version", 4},
+      {"history", 4}, {"compaction", 5}, {"verify", 5},  {"repair", 6},  {"backup", 7},
+      {"state", 8},   {"engine", 8}};
   check_folder_order("core/src", rank);
 }
 

@@ -22,6 +22,7 @@ inline const std::vector<Layer>& layers() {
   static const std::string net = "lib/net/include";
   static const std::vector<Layer> list = {
       {"sdk", {}, {"boost/", "openssl/"}},
+      {"core/encryption", {sdk, core, "core/src"}, {"boost/"}},
       {"core", {sdk}, {"boost/", "openssl/"}},
       {"lib/support", {sdk}, {"boost/", "openssl/"}},
       {"lib/diagnosis", {sdk, support}, {"boost/asio", "openssl/"}},

@@ -1,10 +1,10 @@
-#include "encryption/stored_keys.hpp"
+#include "version/stored_keys.hpp"
 
 #include <string_view>
 #include <unordered_set>
 
 #include "encryption/cipher.hpp"
-#include "history/history_recovery.hpp"
+#include "kvhost/engine/history_files.hpp"
 #include "log/log_format.hpp"
 #include "sstable/table_frame.hpp"
 #include "version/file_names.hpp"
@@ -118,8 +118,9 @@ Status check_keys_to_open(FileSystem& files, const std::string& directory, const
   KVHOST_TRY(visit_keys(files, log_path(directory), is_replayed, true, check_file_key));
   const auto is_kept = [&](const std::string& name) {
     const auto file = HistoryFile::parse(name);
+    // The open file's name does not say where it begins.
     return file ? file->after >= state.history_floor.value_or(kMaxSequence)
-                : name == kOpenHistoryName;
+                : name.ends_with(".log");
   };
   return visit_keys(files, history_path(directory), is_kept, true, check_file_key);
 }
