@@ -2,6 +2,9 @@
 if(NOT TARGET kvhost_core)
   return()
 endif()
+if(NOT TARGET kvhost_encryption)
+  message(FATAL_ERROR "The tests need OpenSSL 3 (on Debian: libssl-dev), or set KVHOST_BUILD_TESTS to OFF.")
+endif()
 file(GLOB KVHOST_TEST_SUPPORT_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_file_system.cpp
   ${CMAKE_CURRENT_SOURCE_DIR}/memory_tree.cpp ${CMAKE_CURRENT_SOURCE_DIR}/temporary_directory.cpp)
 add_library(kvhost_test_support STATIC ${KVHOST_TEST_SUPPORT_SOURCES})
@@ -9,7 +12,8 @@ kvhost_unity(kvhost_test_support)
 kvhost_optimize(kvhost_test_support RELEASE -O1)
 target_include_directories(kvhost_test_support
   PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/core/src)
-target_link_libraries(kvhost_test_support PUBLIC kvhost::core PRIVATE kvhost_warnings)
+target_link_libraries(kvhost_test_support PUBLIC kvhost::core kvhost::encryption
+  PRIVATE kvhost_warnings)
 
 # Nodes and clusters as processes.
 if(TARGET kvhost AND TARGET kvhost_client)

@@ -1,0 +1,3 @@
+if(TARGET kvhost_test_support)
+  kvhost_add_test(test_encryption FOLDERS . LIBRARIES kvhost_test_support LABELS engine)
+endif()
