@@ -50,8 +50,9 @@ void register_cipher(std::unique_ptr<Cipher> cipher) {
 
 Status check_key(KeyId key, const std::string& what) {
   if (key == kPlaintext || find_cipher(key) != nullptr) return {};
-  return Status(StatusCode::ENCRYPTION_KEY_MISSING,
-                what + " is encrypted with the key " + key_id_text(key) + ", which was not supplied")
+  return Status(
+             StatusCode::ENCRYPTION_KEY_MISSING,
+             what + " is encrypted with the key " + key_id_text(key) + ", which was not supplied")
       .with(KVH_DETAIL_KEY_ID, key_id_text(key));
 }
 

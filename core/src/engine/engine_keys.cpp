@@ -17,8 +17,9 @@ Status renew_unused_log(FileSystem& files, VersionSet& versions, LogOptions opti
   const std::string directory = log_path(versions.directory());
   const VersionState state = versions.state();
   const auto is_flushed = [](std::string_view, LogPosition) { return Status(); };
-  KVHOST_TRY_ASSIGN(const LogEnd end, recover_log(files, directory,
-                                                  {state.log_start, state.log_durable}, is_flushed));
+  KVHOST_TRY_ASSIGN(
+      const LogEnd end,
+      recover_log(files, directory, {state.log_start, state.log_durable}, is_flushed));
   if (end.next_segment == 1) return {};
   options.max_spares = 0;
   KVHOST_TRY_ASSIGN(const auto log, LogWriter::open(files, directory, options, end));
@@ -42,13 +43,16 @@ Status EngineImpl::set_key(KeyId key) {
   KVHOST_TRY(begun.with_context("changing the encryption key"));
   KVHOST_TRY(flush_everything());
   compaction_->notify(TreeEventType::kTimer);
-  return {};
+  // Elsewhere, a failed removal is only logged. Here, the file would keep the old key in use.
+  KVHOST_TRY(versions_->remove_old_manifests());
+  if (wal_ == nullptr) return {};
+  return wal_->writer().release_before(versions_->state().log_start);
 }
 
 // Each step does nothing if it has this key already, so a call that has failed can be repeated.
 Status EngineImpl::begin_files_with(KeyId key) {
   KVHOST_TRY(errors_.refusal());
-  const Status recorded = versions_->set_key(key, applied_position().index);
+  const Status recorded = versions_->set_key(key, applied_position());
   if (!versions_->status()) errors_.report("writing the MANIFEST", recorded);
   KVHOST_TRY(recorded);
   if (history_ != nullptr) KVHOST_TRY(history_->set_key(key));

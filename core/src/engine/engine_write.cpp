@@ -278,7 +278,7 @@ Result<std::vector<WriteResult>> EngineImpl::apply(const ReplicationPosition& fi
     if (failure.is_ok()) {
       failure = or_out_of_memory([&] {
         if (batch.logged_key && *batch.logged_key != versions_->write_key()) {
-          versions_->note_logged_key(*batch.logged_key, position.index);
+          versions_->note_logged_key(*batch.logged_key, position);
         }
         return adopt_cluster_identity(position, batch);
       });

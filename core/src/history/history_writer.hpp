@@ -35,7 +35,7 @@ class HistoryWriter {
       : file_(std::move(file)), seed_(seed), cipher_(known_cipher(key)) {}
 
   std::unique_ptr<WritableFile> file_;
-  uint64_t seed_;  // of the records' checksums
+  uint64_t seed_;         // of the records' checksums
   const Cipher* cipher_;  // may be null
   RecordEncryptor encryptor_;
   uint64_t bytes_ = 0;

@@ -517,7 +517,12 @@ Status PwriteLogWriter::release_before(const LogPosition& position) {
     const std::string path = directory_ + "/" + segment_file_name(number);
     const Status done =
         segment.is_tainted ? files_.remove(path) : pool_.put(path, segment.bytes, segment.key);
-    if (!done.is_ok() && first_error.is_ok()) first_error = done;
+    if (done.is_ok()) continue;
+    if (first_error.is_ok()) first_error = done;
+    if (!files_.exists(path).value_or(true)) continue;
+    // The next call tries again, because a change of the key cannot end while this file exists.
+    const MutexLock lock(mutex_);
+    if (segment.key != key_) live_.emplace(number, segment);
   }
   return first_error;
 }

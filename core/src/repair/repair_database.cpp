@@ -62,7 +62,7 @@ class Repair {
     }
     KVHOST_TRY_ASSIGN(versions_, VersionSet::open(files_, target_, {}, null_logger()));
     const EncryptionState& keys = source_.state.encryption;
-    KVHOST_TRY(versions_->set_key(source_.has_header ? keys.write_key : newest_key, 0));
+    KVHOST_TRY(versions_->set_key(source_.has_header ? keys.write_key : newest_key, {}));
     edit_.logged_keys = keys.logged_keys;
     KVHOST_TRY(report_.had_tree ? keep_tree() : find_tables());
     KVHOST_TRY(salvage());

@@ -35,7 +35,8 @@ Result<std::string> read_around_errors(FileSystem& files, const std::string& pat
 // The bytes of a corrupt SSTable, and the places of its intact blocks.
 class CorruptTable {
  public:
-  CorruptTable(std::string bytes, const std::string& path) : bytes_(std::move(bytes)), path_(path) {}
+  CorruptTable(std::string bytes, const std::string& path)
+      : bytes_(std::move(bytes)), path_(path) {}
 
   // It fails only if the table's key is missing.
   Status find_blocks(const FileMetadata* known) {

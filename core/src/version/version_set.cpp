@@ -37,13 +37,13 @@ EncryptionState VersionSet::encryption() const {
   return state_.encryption;
 }
 
-Status VersionSet::set_key(KeyId key, uint64_t applied_index) {
+Status VersionSet::set_key(KeyId key, const ReplicationPosition& applied) {
   const MutexLock lock(edit_mutex_);
   const KeyId old_key = write_key();
   if (key == old_key) return {};
   KVHOST_TRY(status());
   // This stays true if the switch fails, and the old key is then still the write key.
-  note_logged_key(old_key, applied_index);
+  note_logged_key(old_key, applied);
   KVHOST_TRY(begin_manifest({key, encryption().logged_keys}));
   const MutexLock current_lock(current_mutex_);
   state_.encryption.write_key = key;
@@ -51,10 +51,23 @@ Status VersionSet::set_key(KeyId key, uint64_t applied_index) {
   return {};
 }
 
-void VersionSet::note_logged_key(KeyId key, uint64_t index) {
+void VersionSet::note_logged_key(KeyId key, const ReplicationPosition& position) {
+  const auto raise = [&](LoggedKeys& keys) { keys[key] = std::max(keys[key], position.index); };
   const MutexLock lock(current_mutex_);
-  uint64_t& last = state_.encryption.logged_keys[key];
-  last = std::max(last, index);
+  raise(state_.encryption.logged_keys);
+  if (state_.is_of_other_log(position)) raise(keys_of_next_log_);
+}
+
+Status VersionSet::remove_old_manifests() {
+  const MutexLock lock(edit_mutex_);
+  // After a failure, another MANIFEST may be current.
+  KVHOST_TRY(status());
+  KVHOST_TRY_ASSIGN(const auto names, files_.list(directory_));
+  for (const std::string& name : names) {
+    const uint64_t number = parse_manifest_name(name).value_or(manifest_number_);
+    if (number != manifest_number_) KVHOST_TRY(files_.remove(manifest_path(directory_, number)));
+  }
+  return {};
 }
 
 Status VersionSet::status() const {
@@ -80,10 +93,10 @@ Result<VersionPtr> VersionSet::log_and_apply(const EditMaker& make_edit) {
   edit.next_run_id = next_run_id_.load();
   if (edit.replication) {
     const MutexLock current_lock(current_mutex_);
-    if (!state_.is_of_other_log(*edit.replication)) {
-      edit.logged_keys.insert(state_.encryption.logged_keys.begin(),
-                              state_.encryption.logged_keys.end());
-    }
+    const LoggedKeys& noted = state_.is_of_other_log(*edit.replication)
+                                  ? keys_of_next_log_
+                                  : state_.encryption.logged_keys;
+    edit.logged_keys.insert(noted.begin(), noted.end());
   }
   Result<AppliedEdit> applied = apply_edit(*base, edit, obsolete_files_);
   if (!applied) return applied.error().with_context("a change to the LSM tree was rejected");
@@ -126,7 +139,13 @@ Status VersionSet::append(const std::string& payload) {
 void VersionSet::publish(VersionPtr version, const VersionEdit& edit) {
   const MutexLock lock(current_mutex_);
   current_ = std::move(version);
+  const bool begins_log = edit.replication && state_.is_of_other_log(*edit.replication);
   state_.apply(edit);
+  if (begins_log) {
+    // More may have been noted while the edit was written.
+    for (const auto& [key, index] : keys_of_next_log_) state_.encryption.logged_keys[key] = index;
+    keys_of_next_log_.clear();
+  }
   generation_.fetch_add(1, std::memory_order_release);
 }
 

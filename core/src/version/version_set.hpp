@@ -67,10 +67,12 @@ class VersionSet {
   KeyId write_key() const { return write_key_.load(std::memory_order_acquire); }
 
   // Switches to a MANIFEST with this key. The strategy's log may have the old one up to
-  // `applied_index`. After an error, the write key is the old one.
-  Status set_key(KeyId key, uint64_t applied_index);
+  // `applied`. After an error, the write key is the old one.
+  Status set_key(KeyId key, const ReplicationPosition& applied);
   // Notes a batch with another key than the write key. The next edit with a position records it.
-  void note_logged_key(KeyId key, uint64_t index);
+  void note_logged_key(KeyId key, const ReplicationPosition& position);
+  // Removes the earlier MANIFESTs whose removal has failed.
+  Status remove_old_manifests();
 
   // Numbers that were never used before, across crashes too.
   uint64_t new_file_number() { return next_file_number_.fetch_add(1); }
@@ -143,6 +145,8 @@ class VersionSet {
   mutable Mutex current_mutex_;
   VersionPtr current_ KVHOST_GUARDED_BY(current_mutex_) = std::make_shared<Version>();
   VersionState state_ KVHOST_GUARDED_BY(current_mutex_);
+  // Noted in a strategy's log that no edit has recorded yet. That edit resets all other indexes.
+  LoggedKeys keys_of_next_log_ KVHOST_GUARDED_BY(current_mutex_);
   Status failure_ KVHOST_GUARDED_BY(current_mutex_);
   std::atomic<uint64_t> generation_{0};
   std::atomic<KeyId> write_key_{kPlaintext};  // as in state_
