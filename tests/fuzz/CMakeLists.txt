@@ -30,10 +30,12 @@ function(kvhost_fuzz_target name)
   file(WRITE ${CMAKE_BINARY_DIR}/fuzz/${name}.seeds "${seeds}\n")
 endfunction()
 
-kvhost_fuzz_target(log_reader TARGET kvhost_test_support CORPUS ${replayed}/log/corpus ${replayed}/log/v1)
-kvhost_fuzz_target(history TARGET kvhost_test_support CORPUS ${replayed}/history/v1 ${replayed}/fuzz/history)
-kvhost_fuzz_target(sstable TARGET kvhost_test_support CORPUS ${replayed}/sstable)
-kvhost_fuzz_target(manifest TARGET kvhost_test_support CORPUS ${replayed}/version)
+kvhost_fuzz_target(log_reader TARGET kvhost_test_support CORPUS ${replayed}/log/corpus ${replayed}/log/v1
+  ${replayed}/fixtures/v2-encrypted/killed/wal)
+kvhost_fuzz_target(history TARGET kvhost_test_support CORPUS ${replayed}/history/v1 ${replayed}/fuzz/history
+  ${replayed}/history/v1-encrypted)
+kvhost_fuzz_target(sstable TARGET kvhost_test_support CORPUS ${replayed}/sstable ${replayed}/fuzz/sstable)
+kvhost_fuzz_target(manifest TARGET kvhost_test_support CORPUS ${replayed}/version ${replayed}/fuzz/manifest)
 kvhost_fuzz_target(batch TARGET kvhost_test_support CORPUS ${replayed}/fuzz/batch)
 kvhost_fuzz_target(backup_info TARGET kvhost_test_support CORPUS ${replayed}/fuzz/backup_info)
 kvhost_fuzz_target(config TARGET kvhost_host CORPUS ${PROJECT_SOURCE_DIR}/host/src/config/default_config.toml

@@ -7,6 +7,7 @@
 
 #include "format/log_batch.hpp"
 #include "kvhost/engine/write_batch.hpp"
+#include "support/fixture_key.hpp"
 
 using namespace kvhost::engine;
 
@@ -46,11 +47,21 @@ void read_effects(std::string_view input) {
   if (decoder.status().is_ok()) require(effects == decoder.header().effects);
 }
 
+void read_encrypted(std::string_view input) {
+  const KeyId known = testing::fixture_key();
+  const KeyId key = key_of_batch(input);
+  if (key == kPlaintext) return;
+  const auto batch = decrypt_batch(input);
+  require(batch.has_value() == (key == known));
+  if (batch) read_batch(*batch);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   read_batch(input);
   read_effects(input);
+  read_encrypted(input);
   return 0;
 }

@@ -5,9 +5,11 @@
 #include "history/history_page.hpp"
 #include "history/history_reader.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/fixture_key.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace engine = kvhost::engine;
+  engine::testing::fixture_key();
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   static_cast<void>(engine::HistoryFile::parse(input));
   static_cast<void>(engine::HistoryHead::decode(input));

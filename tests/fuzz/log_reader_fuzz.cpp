@@ -8,16 +8,18 @@
 #include "log/log_format.hpp"
 #include "log/log_recovery.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/fixture_key.hpp"
 
 using namespace kvhost::engine;
 
 namespace {
 
 // A good header before the input, so that the record decoder is reached without luck.
-std::string with_header(std::string_view input, uint64_t number) {
+std::string with_header(std::string_view input, uint64_t number, KeyId key) {
   SegmentHeader header;
   header.number = number;
   header.incarnation = 7;
+  header.key = key;
   std::string file = encode_segment_header(header);
   file.append(input);
   return file;
@@ -45,7 +47,13 @@ void read_everything(std::string_view bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
+  const KeyId key = testing::fixture_key();
   read_everything(input);
-  read_everything(with_header(input, 1));
+  read_everything(with_header(input, 1, kPlaintext));
+  read_everything(with_header(input, 1, key));
+  // With a valid checksum, the input reaches the cipher.
+  std::string sealed = with_header({}, 1, key);
+  append_record(sealed, RecordKind::kPayload, input, {1, sealed.size()}, 7, {});
+  read_everything(sealed);
   return 0;
 }

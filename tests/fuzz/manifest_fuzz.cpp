@@ -8,6 +8,7 @@
 
 #include "kvhost/engine/inspect_manifest.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/fixture_key.hpp"
 #include "version/file_names.hpp"
 #include "version/manifest_format.hpp"
 #include "version/version_edit.hpp"
@@ -24,8 +25,8 @@ void put_file(testing::CrashFileSystem& files, const std::string& path, std::str
   if (file) static_cast<void>((*file)->append(bytes));
 }
 
-std::string file_with_edit(std::string_view payload) {
-  std::string file = encode_manifest_header(1);
+std::string file_with_edit(std::string_view payload, KeyId key) {
+  std::string file = encode_manifest_header(1, key);
   file += encode_record_header(payload, 1, file.size());
   file += payload;
   return file;
@@ -50,6 +51,7 @@ void read_everything(std::string_view manifest) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
+  const KeyId key = testing::fixture_key();
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0] % 3) {
     case 0:
@@ -59,7 +61,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       read_everything(encode_manifest_header(1) + std::string(rest));
       break;
     default:
-      read_everything(file_with_edit(rest));
+      read_everything(file_with_edit(rest, kPlaintext));
+      read_everything(file_with_edit(rest, key));
       if (const auto edit = VersionEdit::decode(rest)) {
         const auto again = VersionEdit::decode(edit->encode());
         if (!again || again->encode() != edit->encode()) __builtin_trap();

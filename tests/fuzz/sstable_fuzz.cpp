@@ -17,6 +17,7 @@
 #include "sstable/small_blocks.hpp"
 #include "sstable/table_frame.hpp"
 #include "sstable/table_reader.hpp"
+#include "support/fixture_key.hpp"
 
 using namespace kvhost::engine;  // NOLINT(*-build-using-namespace)
 
@@ -142,6 +143,7 @@ void read_everything(std::string file, uint64_t max_resident_bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
+  testing::fixture_key();
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   const auto role = static_cast<Role>(data[0] % kRoles);
   const std::string file = role == kFile ? std::string(rest) : table_with(role, rest);

@@ -7,9 +7,17 @@ namespace {
 // Returns whether set_key() has succeeded.
 bool attempt(KeyStory& story, KeyId key) {
   const bool is_set = story.engine().set_key(key).is_ok();
-  story.try_add(is_set ? "later" : kSecret);
+  static_cast<void>(story.try_add(is_set ? "later" : kSecret));
   static_cast<void>(story.engine().wait_until_idle());
   return is_set;
+}
+
+void heal_and_repeat(KeyStory& story, KeyId key) {
+  story.faults.heal();
+  // If the mark behind a synced record has failed, only the next write reports that.
+  static_cast<void>(story.try_add());
+  REQUIRE_OK(story.engine().resume());
+  REQUIRE_OK(story.engine().set_key(key));
 }
 
 // The restarted engine completes the change by itself once the MANIFEST has the new key.
@@ -22,9 +30,7 @@ void check_restarted(KeyStory& story, const KeyChange& change, bool was_set) {
     REQUIRE_OK(story.engine().set_key(change.to));
   }
   story.add(1, "later");
-  REQUIRE_OK(story.engine().wait_until_idle());
-  INFO("old files: " << having_key(story.disk, "db", change.from));
-  REQUIRE(story.keys_without_history() == Keys{change.to});
+  story.wait_for_rewrites(change.to);
   story.check_contents();
   if (change.to == kPlaintext) return;
   Files files = files_in(story.disk, "db");
@@ -79,9 +85,7 @@ TEST_CASE("encryption: a change can be repeated after an I/O error at every call
     story.faults.fail("* * nth=" + std::to_string(call) + " once EIO");
     attempt(story, change.to);
     has_failed = story.faults.faults() != 0;
-    story.faults.heal();
-    REQUIRE_OK(story.engine().resume());
-    REQUIRE_OK(story.engine().set_key(change.to));
+    heal_and_repeat(story, change.to);
     story.add(1, "later");
     story.crash();
     check_restarted(story, change, true);
@@ -101,9 +105,7 @@ TEST_CASE("encryption: a change ends without a restart after a full disk at ever
     attempt(story, change.to);
     has_failed = story.faults.faults() != 0;
     story.check_contents();
-    story.faults.heal();
-    REQUIRE_OK(story.engine().resume());
-    REQUIRE_OK(story.engine().set_key(change.to));
+    heal_and_repeat(story, change.to);
     check_restarted(story, change, true);
     story.crash();
     story.check_contents();

@@ -64,8 +64,8 @@ void fill_and_kill(KeyStory& story) {
 }
 
 TEST_CASE("encryption: a missing key changes no file, and is not corruption") {
-  const std::string prefix = GENERATE("db/MANIFEST-", "db/tables/", "db/wal/0", "db/history/open",
-                                      "db/history/closed");
+  const std::string prefix =
+      GENERATE("db/MANIFEST-", "db/tables/", "db/wal/0", "db/history/open", "db/history/closed");
   INFO(prefix);
   KeyStory story(fixture_key());
   fill_and_kill(story);
@@ -136,8 +136,8 @@ TEST_CASE("encryption: a key that was not added cannot become the write key") {
 }
 
 TEST_CASE("encryption: a flipped bit in a key id is corruption, not a missing key") {
-  const auto [prefix, offset] = GENERATE(table<std::string, uint64_t>(
-      {{"db/MANIFEST-", 39}, {"db/tables/", 32}, {"db/wal/0", 80}}));
+  const auto [prefix, offset] = GENERATE(
+      table<std::string, uint64_t>({{"db/MANIFEST-", 39}, {"db/tables/", 32}, {"db/wal/0", 80}}));
   KeyStory story(fixture_key());
   fill_and_kill(story);
   const std::string path = last_file(story.disk, prefix);

@@ -98,18 +98,18 @@ class KeyStory : public Story {
   }
 
   // Writes a new key, and remembers it if the write is acknowledged.
-  bool try_add(std::string_view word = kSecret) {
+  Status try_add(std::string_view word = kSecret) {
     const std::string number = std::to_string(1000 + writes_++);
     const std::string key = std::string(word) + "-key-" + number;
     const std::string value = std::string(word) + "-value-" + number + std::string(200, 'v');
     WriteBatch batch;
     batch.put(0, key, value);
-    if (!engine().write({}, batch)) return false;
+    KVHOST_TRY(engine().write({}, batch).status());
     acknowledged[key] = value;
-    return true;
+    return {};
   }
   void add(int count, std::string_view word = kSecret) {
-    for (int i = 0; i < count; ++i) REQUIRE(try_add(word));
+    for (int i = 0; i < count; ++i) REQUIRE_OK(try_add(word));
   }
   // Leaves data in two tables, a spare segment, the WAL, the MANIFEST and the history.
   void fill() {
@@ -141,18 +141,20 @@ class KeyStory : public Story {
     return std::move(*opened);
   }
 
-  // The keys of all files but the history's, which only expire.
-  Keys keys_without_history() {
-    Result<KeyUsage> usage = engine().key_usage();
-    REQUIRE_OK(usage.status());
-    usage->history.clear();
-    return usage->keys();
-  }
-  // Waits for the rewrites, and lets the history expire.
-  void finish_change() {
+  // Waits until all files have `key`, except the history's, which only expire.
+  void wait_for_rewrites(KeyId key) {
     REQUIRE_OK(engine().wait_until_idle());
+    // A recent read can keep a replaced table on the disk for a moment.
+    REQUIRE(eventually([&] {
+      KeyUsage usage = *engine().key_usage();
+      usage.history.clear();
+      return usage.keys() == Keys{key};
+    }));
+  }
+  // Also lets the history expire.
+  void finish_change() {
     const Keys wanted = {engine().encryption().write_key};
-    CHECK(keys_without_history() == wanted);
+    wait_for_rewrites(*wanted.begin());
     REQUIRE(eventually([&] {
       clock.advance_ms(kRetentionMs);
       return engine().key_usage()->keys() == wanted;
