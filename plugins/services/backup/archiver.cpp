@@ -113,6 +113,12 @@ Status Archiver::copy() {
   const auto prune_if_safe = [&]() -> Status {
     if (!history.contains("mark")) return not_yet(text_member(history, "outdated"));
     if (contents.unreadable.empty()) return prune(round);
+    if (!contents.missing_key.empty()) {
+      return {StatusCode::ENCRYPTION_KEY_MISSING,
+              "old files stay, because the backup " + contents.unreadable +
+                  " is encrypted with the key " + contents.missing_key +
+                  "; add that key to the provider in [encryption] until the backup has expired"};
+    }
     return {StatusCode::CORRUPTION,
             "old files stay until the unreadable backup " + contents.unreadable + " is removed"};
   };

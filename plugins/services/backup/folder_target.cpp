@@ -56,7 +56,11 @@ class FolderTarget final : public Target {
     }
     for (const std::string& name : names) {
       if (!BackupNames::is_scheduled(name) || contents.scheduled.contains(name)) continue;
-      if (fs::exists(directory_ + "/" + name, ignored)) contents.unreadable = name;
+      if (!fs::exists(directory_ + "/" + name, ignored)) continue;
+      contents.unreadable = name;
+      const auto* const missing = listed.if_contains("missing_keys");
+      const auto* const key = missing != nullptr ? missing->as_object().if_contains(name) : nullptr;
+      contents.missing_key = key != nullptr ? std::string(key->as_string()) : std::string();
     }
     return contents;
   }
@@ -74,6 +78,21 @@ class FolderTarget final : public Target {
   Result<std::vector<std::string>> names() const override {
     std::vector<std::string> found = entries();
     std::erase_if(found, [this](const std::string& name) { return !names_.time_of(name); });
+    return found;
+  }
+
+  Result<KeysOfBackups> keys() const override {
+    KVHOST_TRY_ASSIGN(const auto listed,
+                      link_.command("backup-list", {{"directory", directory_}, {"keys", 1}}));
+    KeysOfBackups found;
+    for (const auto& backup : listed.at("keys").as_object()) {
+      if (const auto* const problem = backup.value().if_string()) {
+        found.emplace(backup.key(), Status(StatusCode::IO_ERROR, std::string(*problem)));
+      } else {
+        found.emplace(backup.key(),
+                      boost::json::value_to<std::vector<std::string>>(backup.value()));
+      }
+    }
     return found;
   }
 

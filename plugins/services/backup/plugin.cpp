@@ -50,6 +50,7 @@ class BackupService final : public Service {
                      "copy the newest changes, and wait until they can be restored"),
       ServiceCommand("verify", "read all files of this node's backups, and repair the bad ones"),
       ServiceCommand("list", "list this node's backups, oldest first"),
+      ServiceCommand("keys", "list the ids of the encryption keys that each backup needs"),
       ServiceCommand("status",
                      "show the progress of the history and the verification, and any problems"),
       ServiceCommand("accept-target", "continue with a directory or remote whose marker is gone")};
@@ -123,6 +124,7 @@ class BackupService final : public Service {
   // One target's failure does not keep the command from the other.
   Result<std::string> run(std::string_view command, const Config& /*arguments*/) override {
     if (command == "status") return describe();
+    if (command == "keys") return describe_keys();
     boost::json::object answer;
     Status failure;
     for (const auto& [kind, schedule] : schedules_) {
@@ -242,6 +244,28 @@ class BackupService final : public Service {
     if (!verification.empty()) answer["verification"] = std::move(verification);
     if (!history.empty()) answer["history"] = std::move(history);
     return boost::json::serialize(answer);
+  }
+  std::string describe_keys() const {
+    boost::json::array backups;
+    boost::json::array problems;
+    for (const auto& [kind, schedule] : schedules_) {
+      const Result<KeysOfBackups> found = schedule->keys();
+      if (!found) {
+        problems.emplace_back(found.error().message());
+        continue;
+      }
+      for (const auto& [name, keys] : *found) {
+        if (!keys) {
+          problems.emplace_back(keys.error().message());
+          continue;
+        }
+        backups.push_back(boost::json::object{{"place", schedule->place()},
+                                              {"name", name},
+                                              {"keys", boost::json::value_from(*keys)}});
+      }
+    }
+    return boost::json::serialize(
+        boost::json::object{{"backups", std::move(backups)}, {"problems", std::move(problems)}});
   }
   // With both targets, the remote's result is the member `remote`.
   static Status back_up(Schedule& schedule, boost::json::object& answer) {

@@ -54,6 +54,19 @@ class RemoteTarget final : public Target {
     return own;
   }
 
+  Result<KeysOfBackups> keys() const override {
+    KVHOST_TRY_ASSIGN(const RemoteContents contents, remote_.read());
+    KeysOfBackups found;
+    for (const auto& [name, listing] : contents.backups) {
+      if (!listing) {
+        found.emplace(name, listing.error());
+      } else if (listing->shards.empty()) {
+        found.emplace(name, listing->keys);
+      }
+    }
+    return found;
+  }
+
   Result<boost::json::object> write(const std::string& name, bool is_shared,
                                     const std::set<std::string>& suspects) override {
     KVHOST_TRY_ASSIGN(const auto source, link_.command("backup-open", {{"name", name}}));

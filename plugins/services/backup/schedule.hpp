@@ -60,6 +60,7 @@ class Schedule {
   // Whether the target had backups of another database at the last attempt.
   bool has_other_database() const { return has_other_database_; }
   Result<std::vector<std::string>> names() const { return target_->names(); }
+  Result<KeysOfBackups> keys() const { return target_->keys(); }
   // Accepts the target as it is, gives it a marker, and takes over this node id's backups.
   Status accept_target();
   // Why the latest backup or its pruning failed, or an empty string.

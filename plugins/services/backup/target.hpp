@@ -1,6 +1,6 @@
 // A place to which the service writes this node's backups.
 //
-// Threads:   names() may be called concurrently; the other calls run one at a time.
+// Threads:   names() and keys() may be called concurrently; the other calls run one at a time.
 // Lifetime:  a target borrows its NodeLink.
 #pragma once
 
@@ -28,10 +28,13 @@ struct TargetContents {
   bool has_any_marker = false;  // of any node
   Origins backups;              // this node's, as far as they can be read
   ScheduledBackups scheduled;
-  std::string unreadable;  // the name of a scheduled backup that is missing from `scheduled`
+  std::string unreadable;   // the name of a scheduled backup that is missing from `scheduled`
+  std::string missing_key;  // the id of the key that `unreadable` needs, if that is the cause
 };
 
 using Listings = std::map<std::string, Result<Listing>>;
+// By the names of backups, as in Listing::keys.
+using KeysOfBackups = std::map<std::string, Result<std::vector<std::string>>>;
 
 // One content, which several backups may share.
 struct SharedFile {
@@ -51,6 +54,8 @@ class Target {
   virtual Status write_marker() = 0;
   // The names of this node's complete backups, oldest first.
   virtual Result<std::vector<std::string>> names() const = 0;
+  // Covers all backups in the place, whoever has made them.
+  virtual Result<KeysOfBackups> keys() const = 0;
   // Returns the members `path`, `version`, `bytes` and `copied_bytes`. If `is_shared`, a copy of
   // this data directory may be writing too, so the files of unfinished backups must stay.
   // The backup does not rely on a stored file whose content_id() is among `suspects`.

@@ -2,11 +2,13 @@
 
 #include <filesystem>
 #include <mutex>
+#include <set>
 
 #include "admin/admin_parts.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "kvhost/engine/backup.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "runtime/interruptible_files.hpp"
 #include "support/backup_paths.hpp"
 
@@ -37,6 +39,16 @@ boost::json::object backup_identity_json(const engine::DatabaseIdentity& identit
   return {{"database", text(identity.id)}, {"incarnation", text(identity.incarnation())}};
 }
 
+Result<boost::json::array> backup_keys_json(const std::string& directory) {
+  KVHOST_TRY_ASSIGN(const auto usage,
+                    engine::stored_key_usage(engine::posix_file_system(), directory));
+  const std::set<engine::KeyId> keys = usage.keys();
+  boost::json::array ids;
+  if (keys == std::set{engine::kPlaintext}) return ids;
+  for (const engine::KeyId key : keys) ids.emplace_back(engine::key_id_text(key));
+  return ids;
+}
+
 Result<boost::json::object> run_backup_command(CommandScope scope, std::string_view text) {
   KVHOST_TRY(check_is_backup_service(scope, "backup"));
   KVHOST_TRY_ASSIGN(const auto arguments,
@@ -64,22 +76,35 @@ Result<boost::json::object> run_backup_command(CommandScope scope, std::string_v
 Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view text) {
   KVHOST_TRY(check_is_backup_service(scope, "backup-list"));
   KVHOST_TRY_ASSIGN(const auto arguments,
-                    CommandArguments::parse("backup-list", text, {"directory"}));
+                    CommandArguments::parse("backup-list", text, {"directory", "keys"}));
+  KVHOST_TRY_ASSIGN(const uint64_t wants_keys, arguments.number("keys", 0, 1));
   KVHOST_TRY_ASSIGN(const std::string directory, backup_directory_of(arguments));
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
   boost::json::object backups;
+  boost::json::object missing_keys;
   for (const std::string& name : names) {
     if (!engine::check_backup_name(name)) continue;
     const auto identity = engine::stored_identity(files, std::filesystem::path(directory) / name);
     if (identity) backups[name] = backup_identity_json(*identity);
+    if (!identity && identity.error().code() == StatusCode::ENCRYPTION_KEY_MISSING) {
+      missing_keys[name] = identity.error().detail(KVH_DETAIL_KEY_ID).value_or("");
+    }
   }
   KVHOST_TRY_ASSIGN(const auto entries, engine::list_backups(files, directory));
   for (const engine::BackupEntry& entry : entries) {
     if (!entry.status || !backups.contains(entry.name)) continue;
     backups[entry.name].as_object()["version"] = entry.info.last_sequence;
   }
-  return boost::json::object{{"backups", std::move(backups)}};
+  boost::json::object answer{{"backups", std::move(backups)}};
+  if (!missing_keys.empty()) answer["missing_keys"] = std::move(missing_keys);
+  if (wants_keys == 0) return answer;
+  boost::json::object& keys = answer["keys"].emplace_object();
+  for (const engine::BackupEntry& entry : entries) {
+    const auto ids = backup_keys_json(directory + "/" + entry.name);
+    keys[entry.name] = ids ? boost::json::value(*ids) : boost::json::value(ids.error().message());
+  }
+  return answer;
 }
 
 Result<boost::json::object> run_backup_check(CommandScope scope, std::string_view text) {

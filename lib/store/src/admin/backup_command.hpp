@@ -23,5 +23,7 @@ Result<boost::json::object> run_backup_done(CommandScope scope, std::string_view
 Status check_is_backup_service(CommandScope scope, const std::string& command);
 // The members `database` and `incarnation`, which are empty if there is no identity.
 boost::json::object backup_identity_json(const engine::DatabaseIdentity& identity);
+// The ids of the keys in a checkpoint or a backup. Empty if none of its files is encrypted.
+Result<boost::json::array> backup_keys_json(const std::string& directory);
 
 }  // namespace kvhost::host

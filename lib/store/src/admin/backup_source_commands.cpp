@@ -36,6 +36,8 @@ Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view
   answer["created_at_ms"] = info.created_at_ms;
   answer["last_sequence"] = info.last_sequence;
   answer["path"] = source->directory;
+  KVHOST_TRY_ASSIGN(boost::json::array keys, backup_keys_json(source->directory));
+  if (!keys.empty()) answer["keys"] = std::move(keys);
   if (!current) answer["outdated"] = current.message();
   boost::json::array list;
   for (const engine::BackupFile& file : info.files) {

@@ -51,6 +51,9 @@ Listing members_of_listing(const boost::json::object& json) {
     listing.files.push_back({text(file.at("name")), file.at("bytes").to_number<uint64_t>(),
                              std::stoull(text(file.at("checksum")))});
   }
+  if (json.contains("keys")) {
+    for (const auto& key : json.at("keys").as_array()) listing.keys.push_back(text(key));
+  }
   if (!json.contains("shards")) return listing;
   for (const auto& shard : json.at("shards").as_array()) {
     listing.shards.push_back(text(shard));
@@ -106,6 +109,7 @@ std::string encode_listing(const Listing& listing) {
       {"files", std::move(files)},
       {"shards", boost::json::array(listing.shards.begin(), listing.shards.end())}};
   if (!listing.members.empty()) json["members"] = boost::json::value_from(listing.members);
+  if (!listing.keys.empty()) json["keys"] = boost::json::value_from(listing.keys);
   const std::string text = std::string(kListHeader) + boost::json::serialize(json) + "\n";
   return text + checksum_line(text);
 }

@@ -39,6 +39,9 @@ struct Listing {
   std::vector<ListedFile> files;
   std::vector<std::string> shards;             // only a set has shards, and it has no files
   std::map<std::string, std::string> members;  // the fingerprint of each shard's backup
+  // The ids of the files' keys, with "plaintext" for files that have none. Empty if no file has
+  // one.
+  std::vector<std::string> keys;
 
   uint64_t bytes() const;
   // Identifies a backup by its time and its files.
