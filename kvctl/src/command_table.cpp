@@ -10,8 +10,8 @@ const std::vector<CommandSpec>& command_table() {
     for (const auto family :
          {&data_commands, &history_commands, &transfer_commands, &lease_commands, &node_commands,
           &compaction_commands, &activity_commands, &backup_commands, &cluster_commands,
-          &shard_commands, &init_commands, &user_commands, &offline_commands, &plugin_commands,
-          &tools_commands}) {
+          &shard_commands, &init_commands, &user_commands, &encryption_commands, &offline_commands,
+          &plugin_commands, &tools_commands}) {
       const bool uses_keys =
           family == &data_commands || family == &history_commands || family == &transfer_commands;
       for (auto& command : family()) {

@@ -47,6 +47,7 @@ std::vector<CommandSpec> cluster_commands();
 std::vector<CommandSpec> shard_commands();
 std::vector<CommandSpec> init_commands();
 std::vector<CommandSpec> user_commands();
+std::vector<CommandSpec> encryption_commands();
 std::vector<CommandSpec> offline_commands();
 std::vector<CommandSpec> plugin_commands();
 std::vector<CommandSpec> tools_commands();

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "backup/local_path.hpp"
+#include "encryption/offline_keys.hpp"
 #include "kvhost/version.h"
 #include "support/commit.hpp"
 #include "support/user_path.hpp"
@@ -257,7 +258,13 @@ std::string cause_of_timeout(Invocation& call, const Status& status) {
   return reasons.empty() ? "" : "The node is not ready: " + reasons;
 }
 
-std::string_view remedy_for(const Status& status) {
+std::string remedy_for(const Invocation& call, const CommandSpec& command, const Status& status) {
+  // The general advice is for a key that a node lacks, as it is in a backup over the network.
+  const bool reads_files = std::ranges::count(command.options, "config", &OptionSpec::name) != 0 &&
+                           (command.name != "backup create" || call.has("from"));
+  if (status.code() == StatusCode::ENCRYPTION_KEY_MISSING && reads_files) {
+    return missing_key_remedy(call);
+  }
   const std::string_view reason = status.reason();
   if (reason == kRedisLoginRequired) {
     return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
@@ -269,7 +276,7 @@ std::string_view remedy_for(const Status& status) {
   if (reason == KVH_REASON_CERTIFICATE_REQUIRED) return "Pass --cert FILE and --key FILE.";
   // The general advice for a failed connection is about the address.
   if (reason == KVH_REASON_CERTIFICATE_REJECTED || reason == KVH_REASON_TLS_FAILED) return {};
-  return status.remedy();
+  return std::string(status.remedy());
 }
 
 Status carry_out(Invocation& call, const CommandSpec& command,
@@ -328,7 +335,7 @@ int run_command_line(const std::vector<std::string>& arguments, Streams& streams
     // After an unknown outcome, the usual advice about retries still matters.
     std::string advice = cause_of_timeout(call, status);
     if (advice.empty() || status.code() == StatusCode::OUTCOME_UNKNOWN) {
-      advice += (advice.empty() ? "" : "\n  ") + std::string(remedy_for(status));
+      advice += (advice.empty() ? "" : "\n  ") + remedy_for(call, *found.command, status);
     }
     return complain(streams, status.info().name, status.message(), advice,
                     status.info().kvctl_exit);

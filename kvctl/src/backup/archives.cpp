@@ -140,6 +140,8 @@ void add_restorable_end(const Archives& archives, const backup::Listing& backup,
 
 Result<engine::VerifyReport> verify_place(BackupPlace& place) {
   KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
+  // The history would seem to lack its backups.
+  KVHOST_TRY(check_identities_are_known(place, contents.backups));
   KVHOST_TRY_ASSIGN(engine::VerifyReport all, verify_archives(place, contents));
   KVHOST_TRY_ASSIGN(const Listings backups, place.list());
   for (const auto& [name, backup] : backups) {
@@ -147,7 +149,7 @@ Result<engine::VerifyReport> verify_place(BackupPlace& place) {
     const Result<engine::VerifyReport> report =
         backup ? verify_with_history(place, contents.archives, name) : backup.error();
     if (check_were_kept(place, {name}, outcome_of(report))) {
-      add_report(all, place.path_of(name), report);
+      KVHOST_TRY(add_report(all, place.path_of(name), report));
     } else {
       all.notes.push_back(place.path_of(name) + " was removed during the check");
     }

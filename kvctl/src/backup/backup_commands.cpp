@@ -9,6 +9,7 @@
 #include "backup/place.hpp"
 #include "backup/point_in_time.hpp"
 #include "backup/pruning.hpp"
+#include "encryption/offline_keys.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/host/replica_log.hpp"
 #include "kvhost/size_text.hpp"
@@ -46,6 +47,7 @@ json::object info_json(const backup::Listing& info) {
   if (!info.database.empty()) {
     facts.insert({{"database", info.database}, {"incarnation", info.incarnation}});
   }
+  if (!info.keys.empty()) facts["keys"] = json::value_from(info.keys);
   return facts;
 }
 
@@ -118,6 +120,7 @@ Result<WrittenBackup> create(Invocation& call, BackupPlace& place, const std::st
                              uint64_t now_ms) {
   if (const auto from = call.option("from")) {
     KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_directory(call, *from));
+    KVHOST_TRY(check_stored_keys(source->directory()));
     KVHOST_TRY(place.check_is_free(name));
     KVHOST_TRY_ASSIGN(WrittenBackup made, place.write(name, now_ms, *source));
     record_backup_of_checkpoint(call, *from);
@@ -138,7 +141,7 @@ Result<engine::VerifyReport> verify_set(BackupPlace& place, const std::string& n
     const std::string member = backup::member_name(name, shard);
     const Status belongs = check_member(entries, name, set, shard);
     const Result<engine::VerifyReport> one = belongs ? place.verify(member, {}) : belongs;
-    add_report(all, place.path_of(member), one);
+    KVHOST_TRY(add_report(all, place.path_of(member), one));
   }
   return all;
 }
@@ -224,6 +227,7 @@ Status restore(Invocation& call, bool as_seed) {
     return call.usage("--bump-version: expected 1 to " +
                       std::to_string(engine::kLargestRestoreJump));
   }
+  KVHOST_TRY(add_configured_keys(call));
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const std::string place, real_path(call.arguments[1]));
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
@@ -279,6 +283,7 @@ Status run_backup_create(Invocation& call) {
     KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, call.arguments[0]));
     if (!remote) return call.usage("--trust-remote needs a remote: s3://BUCKET/PATH, or NAME:PATH");
   }
+  KVHOST_TRY(add_configured_keys(call));
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
   const std::string name = given.value_or(place->default_name(utc_text(now_ms, "%Y%m%dT%H%M%SZ")));
   KVHOST_TRY_ASSIGN(const WrittenBackup made, create(call, *place, name, now_ms));
@@ -287,12 +292,16 @@ Status run_backup_create(Invocation& call) {
 }
 
 Status run_backup_list(Invocation& call) {
+  KVHOST_TRY(add_configured_keys(call));
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const PlaceContents contents, read_place(*place));
   const auto& [entries, archives] = contents;
   json::array list;
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "CREATED", "SEQUENCE", "FILES", "SIZE", "DATABASE", "INCARNATION"}};
+  const bool has_keys = std::ranges::any_of(
+      entries, [](const auto& entry) { return entry.second && !entry.second->keys.empty(); });
+  if (has_keys) rows.front().emplace_back("KEYS");
   std::string sets;
   for (const auto& [name, info] : entries) {
     if (!info) {
@@ -319,6 +328,7 @@ Status run_backup_list(Invocation& call) {
                     std::to_string(info->last_sequence), std::to_string(info->files.size()),
                     rounded_size_text(info->bytes()), shown(info->database),
                     shown(info->incarnation)});
+    if (has_keys) rows.back().push_back(shown(boost::algorithm::join(info->keys, ",")));
   }
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(list) << '\n';
@@ -326,10 +336,16 @@ Status run_backup_list(Invocation& call) {
     call.print_table(rows);
     call.streams.out << sets << restorable_text(archives);
   }
+  if (const Status hidden = check_identities_are_known(*place, entries); !hidden) {
+    call.streams.err << "kvctl: " << one_line(hidden.message())
+                     << ", so its database and its history are not shown. "
+                     << missing_key_remedy(call) << '\n';
+  }
   return {};
 }
 
 Status run_backup_verify(Invocation& call) {
+  KVHOST_TRY(add_configured_keys(call));
   const auto report = verify_one(call);
   if (report) return show_report(call, *report, call.arguments[0]);
   const auto place = place_named_instead(call, report.error());
@@ -408,7 +424,8 @@ std::vector<OptionSpec> restore_options() {
            "the incarnation for --before or --latest, if a restored copy ran beside its original"},
           {"bump-version", "N",
            "skip N versions instead of jumping to 15 digits; N must exceed the versions that were "
-           "lost"}};
+           "lost"},
+          kConfigForKeys};
 }
 
 std::vector<CommandSpec> backup_commands() {
@@ -434,7 +451,8 @@ std::vector<CommandSpec> backup_commands() {
          "back up a stopped node's data directory or a checkpoint, without contacting a node"},
         {"all-shards", "", "back up every shard of the cluster, as one matching set"},
         {"trust-remote", "",
-         "do not download the objects that the backup shares on a remote without hashes"}},
+         "do not download the objects that the backup shares on a remote without hashes"},
+        kConfigForKeys},
        &run_backup_create,
        "The node sends the data over the connection, which needs the right admin. DIR can be a "
        "remote that rclone reaches: s3://BUCKET/PATH, or NAME:PATH."},
@@ -444,15 +462,17 @@ std::vector<CommandSpec> backup_commands() {
        "list the backups in a directory or on a remote",
        1,
        1,
-       {},
-       &run_backup_list},
+       {kConfigForKeys},
+       &run_backup_list,
+       "The ids of an encrypted backup's keys are shown without --config. In a directory, its "
+       "database and how far it can be restored are shown only with the keys."},
       {kGroup,
        "backup verify",
        "BACKUP",
        "verify a backup's checksums and the database in it",
        1,
        1,
-       {},
+       {kConfigForKeys},
        &run_backup_verify,
        "Exits with code 5 if the backup is corrupt. A backup on a remote is downloaded to TMPDIR, "
        "by default /var/tmp. If BACKUP is the backup service's directory or remote and has a "

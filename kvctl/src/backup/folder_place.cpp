@@ -2,8 +2,11 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "backup/place.hpp"
+#include "encryption/offline_keys.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/read_file.hpp"
 #include "kvhost/shell_text.hpp"
@@ -180,16 +183,35 @@ backup::Listing listing_of(const engine::BackupInfo& info, const std::string& di
   listing.name = info.name;
   listing.created_at_ms = info.created_at_ms;
   listing.last_sequence = info.last_sequence;
+  std::set<engine::KeyId> keys;
   for (const engine::BackupFile& file : info.files) {
     listing.files.push_back({file.name, file.bytes, file.checksum});
+    const auto header =
+        engine::read_file_header(engine::posix_file_system(), directory + "/" + file.name)
+            .value_or(std::optional<engine::FileHeader>());
+    if (header) keys.insert(header->key);
   }
-  // `backup verify` reports a MANIFEST that cannot be read.
+  if (keys != std::set{engine::kPlaintext}) {
+    for (const engine::KeyId key : keys) listing.keys.push_back(engine::key_id_text(key));
+  }
+  // `backup verify` reports a header or a MANIFEST that cannot be read.
   const auto identity = engine::stored_identity(engine::posix_file_system(), directory);
   if (identity && identity->id != 0) {
     listing.database = engine::identity_text(identity->id);
     listing.incarnation = engine::identity_text(identity->incarnation());
   }
   return listing;
+}
+
+Status check_identities_are_known(const BackupPlace& place, const Listings& backups,
+                                  uint64_t least_version) {
+  // Names usually sort by time, and the newest backup has the most useful key.
+  for (auto entry = backups.rbegin(); entry != backups.rend(); ++entry) {
+    const Result<backup::Listing>& listing = entry->second;
+    if (!listing || !listing->database.empty() || listing->last_sequence < least_version) continue;
+    KVHOST_TRY(check_listed_keys(*listing, place.path_of(entry->first)));
+  }
+  return {};
 }
 
 }  // namespace kvhost::kvctl

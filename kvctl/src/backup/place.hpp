@@ -70,8 +70,12 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
 std::string large_temporary_folder(const Streams& streams);
 
 engine::BackupInfo info_of(const backup::Listing& listing);
-// Takes the database id and the incarnation from the copy in `directory`.
+// Takes the database id, the incarnation and the key ids from the copy in `directory`.
 backup::Listing listing_of(const engine::BackupInfo& info, const std::string& directory);
+// A backup in a directory has its database id only in its MANIFEST. Without the key, it belongs to
+// no archive. Returns ENCRYPTION_KEY_MISSING if such a backup has `least_version` or a higher one.
+Status check_identities_are_known(const BackupPlace& place, const Listings& backups,
+                                  uint64_t least_version = 0);
 
 // Fails unless `entries` has the very backup of `shard` that `set` was made with. The code is
 // CONFLICT if another backup has its name.

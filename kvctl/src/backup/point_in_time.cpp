@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "backup/pruning.hpp"
+#include "encryption/offline_keys.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/assert.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -235,6 +236,8 @@ Status check_jump(BackupPlace& place, const std::string& name, uint64_t jump) {
   const Result<PlaceContents> contents = read_place(place);
   if (!contents || !contents->backups.contains(name) || !contents->backups.at(name)) return {};
   const backup::Listing& own = *contents->backups.at(name);
+  KVHOST_TRY(check_listed_keys(own, place.path_of(name)));
+  KVHOST_TRY(check_identities_are_known(place, contents->backups, own.last_sequence + jump));
   uint64_t highest = own.last_sequence;
   for (const auto& [other_name, other] : contents->backups) {
     if (other && other->database == own.database) highest = std::max(highest, other->last_sequence);
@@ -261,11 +264,25 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
   KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
   KVHOST_TRY_ASSIGN(const engine::Archive* const archive,
                     chosen_database(call, call.arguments[0], contents.archives));
+  // A backup whose key is missing may be the one that the restore needs.
+  const Status hidden = check_identities_are_known(place, contents.backups);
+  const auto is_wanted = [&](const engine::ArchivedBackup& backup) {
+    const std::string id = engine::identity_text(backup.incarnation);
+    return call.option("incarnation").value_or(id) == id;
+  };
+  if (std::ranges::none_of(archive->backups, is_wanted)) KVHOST_TRY(hidden);
   KVHOST_TRY_ASSIGN(engine::Archive usable, chosen_incarnation(call, *archive));
   // The history also leads from an earlier backup to the target.
   for (uint64_t wanted_version = 0;;) {
     const Result<engine::RecoveryPlan> plan = plan_from(place, usable, before);
+    if (!plan && !hidden && plan.error().code() != StatusCode::ENCRYPTION_KEY_MISSING) {
+      return hidden.with_message(hidden.message() + "; without that backup, " +
+                                 plan.error().message());
+    }
     if (!plan) return with_unreadable_backups(plan.error(), contents.backups);
+    if (!before) {
+      KVHOST_TRY(check_identities_are_known(place, contents.backups, plan->target.version + 1));
+    }
     wanted_version = std::max(wanted_version, plan->target.version);
     const std::string& name = plan->backup.name;
     KVHOST_TRY_ASSIGN(const bool is_restored, follow_plan(place, *archive, *plan, data_dir, jump,

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "backup/place.hpp"
+#include "encryption/offline_keys.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/shell_text.hpp"
 #include "remote/scratch.hpp"
@@ -97,6 +98,7 @@ class RemotePlace final : public BackupPlace {
 
   Result<engine::VerifyReport> verify(const std::string& name, const Check& check) override {
     KVHOST_TRY_ASSIGN(const backup::Listing listing, find(name));
+    KVHOST_TRY(check_listed_keys(listing, path_of(name)));
     return backup::with_file_errors([&]() -> Result<engine::VerifyReport> {
       const backup::Scratch copy(scratch_);
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, copy.path()));
@@ -113,6 +115,7 @@ class RemotePlace final : public BackupPlace {
   Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
                                   const engine::RestoreStep& step, uint64_t jump) override {
     KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
+    KVHOST_TRY(check_listed_keys(listing, path_of(name)));
     const auto download = [&](const std::string& directory) -> Status {
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, directory));
       if (bad.empty()) return {};

@@ -20,8 +20,10 @@ Status check_survivor(const OfflineNode& node) {
   }
   const auto report = engine::verify_database(engine::posix_file_system(), node.database);
   if (!report) return with_format_advice(report.error());
-  return report->damage.empty() ? Status()
-                                : Status(StatusCode::CORRUPTION, report->damage.front().problem);
+  if (!report->damage.empty()) return {StatusCode::CORRUPTION, report->damage.front().problem};
+  // Applying the log opens the database first, which changes its files.
+  const Status log = node.log ? node.log->check().status() : Status();
+  return log.code() == StatusCode::ENCRYPTION_KEY_MISSING ? log : Status();
 }
 
 }  // namespace
@@ -46,7 +48,9 @@ Status run_cluster_recover(Invocation& call) {
             data_dir + " has never joined a cluster; run this command on a node that has the data"};
   }
   if (done) done = host::make_seed(data_dir, node.log->strategy());
-  if (done.code() != StatusCode::LOCKED) KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
+  if (done.code() != StatusCode::LOCKED && intact.code() != StatusCode::ENCRYPTION_KEY_MISSING) {
+    KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
+  }
   if (done.code() == StatusCode::CORRUPTION) {
     return {done.code(),
             "the node's data is corrupt; to start a new cluster from what is left, run `kvctl "

@@ -9,6 +9,7 @@
 #include "backup/pruning.hpp"
 #include "compaction/simulated_clock.hpp"
 #include "kvhost/engine/archive_replay.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/side_records.hpp"
 #include "kvhost/size_text.hpp"
@@ -39,6 +40,9 @@ Status play_trace(const std::string& path, const WriteSink& sink) {
   for (TraceHeader header{}; trace.read(reinterpret_cast<char*>(header.data()), sizeof header);) {
     bytes.resize(header[1]);
     trace.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+    if (engine::key_of_batch(bytes) != engine::kPlaintext) {
+      KVHOST_TRY_ASSIGN(bytes, engine::decrypt_batch(bytes));
+    }
     KVHOST_TRY_ASSIGN(const engine::WriteBatch batch, engine::WriteBatch::parse(bytes));
     KVHOST_TRY(sink(header[0], batch));
   }
@@ -46,8 +50,8 @@ Status play_trace(const std::string& path, const WriteSink& sink) {
 }
 
 Status write_trace(const engine::Archive& archive, const engine::RecoveryPlan& plan,
-                   const std::string& path, uint64_t max_bytes, CopiedArchive& copied,
-                   ChildState& progress) {
+                   const std::string& path, engine::KeyId key, uint64_t max_bytes,
+                   CopiedArchive& copied, ChildState& progress) {
   std::ofstream trace(path, std::ios::binary);
   bool is_cut = false;
   const Status read = engine::read_archived_writes(
@@ -57,8 +61,11 @@ Status write_trace(const engine::Archive& archive, const engine::RecoveryPlan& p
         copied.end_ms = std::max(copied.end_ms, time_ms);
         copied.bytes += batch.bytes().size();
         progress.entries += batch.op_count();
-        const TraceHeader header{copied.end_ms, batch.bytes().size()};
-        trace.write(reinterpret_cast<const char*>(header.data()), sizeof header) << batch.bytes();
+        const std::string stored = key == engine::kPlaintext
+                                       ? std::string(batch.bytes())
+                                       : engine::encrypt_batch(key, batch.bytes());
+        const TraceHeader header{copied.end_ms, stored.size()};
+        trace.write(reinterpret_cast<const char*>(header.data()), sizeof header) << stored;
         is_cut = copied.bytes >= max_bytes;
         return is_cut || !trace ? Status(StatusCode::CANCELLED, "the trace has ended") : Status();
       });
@@ -145,8 +152,11 @@ Result<CopiedArchive> copy_archive(Invocation& call, const Workspace& workspace,
                                 : "it has backups, but no history files; the service backup "
                                   "copies them if the node has a [history] retention");
   }
+  const Status hidden = check_identities_are_known(*place, contents.backups);
   KVHOST_TRY_ASSIGN(engine::Archive archive, chosen_archive(call, path, contents.archives));
+  if (!engine::plan_replay(archive)) KVHOST_TRY(hidden);
   CopiedArchive copied;
+  if (!hidden) copied.notes.push_back("A backup was skipped: " + hidden.message() + ".");
   Status unusable =
       no_history(path,
                  "no write follows a backup without a gap; `kvctl backup list` shows the history, "
@@ -169,8 +179,13 @@ Result<CopiedArchive> copy_archive(Invocation& call, const Workspace& workspace,
     KVHOST_TRY(unusable);
     note_omissions(archive, *plan, copied.notes);
     KVHOST_TRY(stop_tracking(base));
+    // The trace gets the backup's write key, which the trials' databases inherit too.
+    KVHOST_TRY_ASSIGN(const auto usage,
+                      engine::stored_key_usage(engine::posix_file_system(), base));
+    const engine::KeyId key =
+        usage.manifest.empty() ? engine::kPlaintext : usage.manifest.rbegin()->first;
     const Status traced =
-        write_trace(archive, *plan, workspace.path() + "/trace", max_bytes, copied, progress);
+        write_trace(archive, *plan, workspace.path() + "/trace", key, max_bytes, copied, progress);
     KVHOST_TRY(check_were_kept(*place, {copied.backup}, traced.code()));
     KVHOST_TRY(traced);
     if (copied.bytes == 0) return no_history(path, "its history has no write after a backup");

@@ -11,6 +11,7 @@
 #include "command_table.hpp"
 #include "compaction/archived_workload.hpp"
 #include "compaction/policy_arguments.hpp"
+#include "encryption/offline_keys.hpp"
 #include "kvhost/size_text.hpp"
 #include "support/units.hpp"
 #include "text.hpp"
@@ -159,7 +160,8 @@ Result<Comparison> compare(Invocation& call) {
   Comparison comparison;
   KVHOST_TRY_ASSIGN(comparison.policies, policies_to_compare(call, plugins));
   TrialSetting setting{plugins.engine_options(), 1, {}};
-  if (!call.has("backup")) KVHOST_TRY(choose_built_in_workload(call, setting, comparison));
+  KVHOST_TRY(call.has("backup") ? add_configured_keys(call)
+                                : choose_built_in_workload(call, setting, comparison));
 
   Workspace workspace(call, call.option("dir").value_or(large_temporary_folder(call.streams)));
   PolicyTrials trials(workspace, plugins);
@@ -255,7 +257,8 @@ std::vector<CommandSpec> compaction_commands() {
         {"duration", "DURATION", "the simulated time that the writes take; the default is 1d"},
         {"seed", "N", "the seed of the workload; the default is 1"},
         {"scale", "N", "let each byte stand for N; by default, about 256 MiB are really written"},
-        {"config", "FILE", "take the engine's options and the plugin path from a node's file"},
+        {"config", "FILE",
+         "take the engine's options, the plugin path and the keys for --backup from a node's file"},
         {"backup", "BACKUP", "replay the history in the backup service's directory or remote"},
         {"shard", "SHARD", "the shard to replay, if BACKUP holds several"},
         {"database", "ID", "the database to replay, if BACKUP holds several"},

@@ -8,7 +8,8 @@ namespace kvhost::kvctl {
 
 inline constexpr OptionSpec kConfigForPlugin = {
     "config", "FILE",
-    "the node's configuration file, if its replication plugin is not in the default directories"};
+    "the node's configuration file, if the data is encrypted or the replication plugin is not in "
+    "the default directories"};
 
 Status run_inspect_wal(Invocation& call);
 Status run_inspect_sst(Invocation& call);

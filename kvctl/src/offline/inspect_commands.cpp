@@ -1,4 +1,6 @@
 // inspect: what the engine's files hold, read without the engine.
+#include "encryption/offline_keys.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/inspect_log.hpp"
 #include "kvhost/engine/inspect_manifest.hpp"
 #include "kvhost/engine/inspect_table.hpp"
@@ -15,6 +17,23 @@ using Rows = std::vector<std::vector<std::string>>;
 
 void put_facts(Invocation& call, const json::object& facts) {
   call.streams.out << flat_text(facts);
+}
+
+// Loads the keys, and returns the facts about the file's encryption, if it has any. Without the
+// file's key, it prints the header and fails.
+Result<json::object> unlock_inspected_file(Invocation& call) {
+  KVHOST_TRY(add_configured_keys(call));
+  const std::string& path = call.arguments[0];
+  // The reader of the format explains what is wrong with a file that has no intact header.
+  const engine::FileHeader header = engine::read_file_header(engine::posix_file_system(), path)
+                                        .value_or(std::optional<engine::FileHeader>())
+                                        .value_or(engine::FileHeader());
+  if (header.key == engine::kPlaintext) return json::object();
+  const std::string id = engine::key_id_text(header.key);
+  const Status known = engine::check_key(header.key, path);
+  if (known) return json::object{{"key_id", id}};
+  call.show(json::object{{"format_version", header.format_version}, {"key_id", id}});
+  return known;
 }
 
 json::object segment_json(const engine::LogSegmentInfo& info) {
@@ -95,6 +114,7 @@ json::object record_json(const engine::InspectedRecord& record) {
 Status run_inspect_wal(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto limit, call.integer_option("limit"));
   if (limit && *limit < 1) return call.usage("--limit: expected 1 or more");
+  KVHOST_TRY_ASSIGN(const json::object encryption, unlock_inspected_file(call));
   int64_t left = limit.value_or(INT64_MAX);
   json::array entries;
   Rows rows = {{"OFFSET", "BYTES", "STATE", "PAYLOAD", "PROBLEM"}};
@@ -116,6 +136,7 @@ Status run_inspect_wal(Invocation& call) {
             return --left > 0;
           }));
   json::object facts = segment_json(info);
+  facts.insert(encryption.begin(), encryption.end());
   if (call.format == Format::kJson) {
     facts["entries"] = std::move(entries);
     call.streams.out << json::serialize(facts) << '\n';
@@ -128,6 +149,7 @@ Status run_inspect_wal(Invocation& call) {
 }
 
 Status run_inspect_sst(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const json::object encryption, unlock_inspected_file(call));
   json::array records;
   Rows rows = {{"KEY", "SEQUENCE", "VALUE"}};
   engine::InspectTableOptions options;
@@ -146,6 +168,7 @@ Status run_inspect_sst(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto info,
                     engine::inspect_table(engine::posix_file_system(), call.arguments[0], options));
   json::object facts = table_json(info);
+  facts.insert(encryption.begin(), encryption.end());
   if (call.format == Format::kJson) {
     facts["blocks"] = blocks_json(info);
     if (call.has("records")) facts["records"] = std::move(records);
@@ -172,6 +195,7 @@ Status run_inspect_sst(Invocation& call) {
 }
 
 Status run_inspect_manifest(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const json::object encryption, unlock_inspected_file(call));
   KVHOST_TRY_ASSIGN(const auto listing,
                     engine::inspect_manifest(engine::posix_file_system(), call.arguments[0]));
   json::object facts{{"format_version", listing.format_version},
@@ -179,6 +203,7 @@ Status run_inspect_manifest(Invocation& call) {
                      {"number", listing.number},
                      {"bytes", listing.bytes},
                      {"torn_bytes", listing.torn_bytes}};
+  facts.insert(encryption.begin(), encryption.end());
   if (call.format == Format::kJson) {
     json::array records;
     for (const auto& record : listing.records) {

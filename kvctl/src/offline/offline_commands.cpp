@@ -1,4 +1,5 @@
 // clock rewind, and the rows of the commands on a stopped node's files.
+#include "encryption/offline_keys.hpp"
 #include "kvhost/shell_text.hpp"
 #include "offline/commands.hpp"
 #include "offline/data_owner.hpp"
@@ -44,7 +45,7 @@ std::vector<CommandSpec> offline_commands() {
        "print the records of a WAL segment",
        1,
        1,
-       {{"limit", "N", "print at most N records"}},
+       {{"limit", "N", "print at most N records"}, kConfigForKeys},
        &run_inspect_wal},
       {kGroup,
        "inspect sst",
@@ -53,7 +54,8 @@ std::vector<CommandSpec> offline_commands() {
        1,
        1,
        {{"records", "", "also print every record"},
-        {"verify", "", "read and verify the whole file"}},
+        {"verify", "", "read and verify the whole file"},
+        kConfigForKeys},
        &run_inspect_sst},
       {kGroup,
        "inspect manifest",
@@ -61,7 +63,7 @@ std::vector<CommandSpec> offline_commands() {
        "print the edits in a MANIFEST",
        1,
        1,
-       {},
+       {kConfigForKeys},
        &run_inspect_manifest},
       {kGroup,
        "verify",
@@ -93,7 +95,7 @@ std::vector<CommandSpec> offline_commands() {
        "deletes the history",
        1,
        1,
-       {},
+       {kConfigForKeys},
        &run_clock_rewind,
        "Use this after the node has run with a system clock that was too far ahead. Keys that have "
        "expired stay deleted."},

@@ -1,13 +1,19 @@
 #include "offline/offline_node.hpp"
 
+#include "encryption/offline_keys.hpp"
 #include "kvhost/engine/state_directory.hpp"
 
 namespace kvhost::kvctl {
 
 Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string& data_dir) {
   auto& files = engine::posix_file_system();
+  KVHOST_TRY(add_configured_keys(call));
   OfflineNode node;
   KVHOST_TRY_ASSIGN(node.database, engine::likely_state_directory(files, data_dir));
+  // Taking the lock would create its file before the engine has looked at the keys.
+  if (!files.exists(node.database + "/LOCK").value_or(true)) {
+    KVHOST_TRY(check_stored_keys(node.database));
+  }
   if (node.database != data_dir) {
     KVHOST_TRY_ASSIGN(node.lock, files.lock(data_dir + "/LOCK"));
   }

@@ -1,7 +1,8 @@
 // A stopped node's data directory, for the commands that work on it.
 //
 // Threads:   one.
-// Errors:    INVALID_ARGUMENT (no such path), LOCKED (the node is running), IO_ERROR.
+// Errors:    INVALID_ARGUMENT (no such path), LOCKED (the node is running), IO_ERROR, and those of
+//            encryption/offline_keys.hpp.
 #pragma once
 
 #include <memory>
@@ -15,7 +16,7 @@
 namespace kvhost::kvctl {
 
 struct OfflineNode {
-  // Uses the option --config to find the strategy's plugin.
+  // Uses the option --config to load the encryption keys and to find the strategy's plugin.
   static Result<OfflineNode> open(const Invocation& call, const std::string& data_dir);
 
   // The folder with the database. If it is the data directory, `lock` is null, because whatever

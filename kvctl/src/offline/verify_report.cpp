@@ -8,9 +8,13 @@ namespace kvhost::kvctl {
 
 namespace json = boost::json;
 
-void add_report(engine::VerifyReport& all, const std::string& path,
-                const Result<engine::VerifyReport>& one) {
-  if (!one) return all.damage.push_back({path, one.error().message()});
+Status add_report(engine::VerifyReport& all, const std::string& path,
+                  const Result<engine::VerifyReport>& one) {
+  if (one.status().code() == StatusCode::ENCRYPTION_KEY_MISSING) return one.error();
+  if (!one) {
+    all.damage.push_back({path, one.error().message()});
+    return {};
+  }
   all.manifest_records += one->manifest_records;
   all.tables += one->tables;
   all.table_bytes += one->table_bytes;
@@ -19,6 +23,7 @@ void add_report(engine::VerifyReport& all, const std::string& path,
   all.last_sequence = std::max(all.last_sequence, one->last_sequence);
   all.damage.insert(all.damage.end(), one->damage.begin(), one->damage.end());
   all.notes.insert(all.notes.end(), one->notes.begin(), one->notes.end());
+  return {};
 }
 
 Status show_report(Invocation& call, const engine::VerifyReport& report, const std::string& what) {

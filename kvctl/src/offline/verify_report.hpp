@@ -10,9 +10,10 @@
 
 namespace kvhost::kvctl {
 
-// Adds the report on `path` to a sum. An error counts as damage.
-void add_report(engine::VerifyReport& all, const std::string& path,
-                const Result<engine::VerifyReport>& one);
+// Adds the report on `path` to a sum. An error counts as damage, except a missing key, which says
+// nothing about the data and is returned.
+Status add_report(engine::VerifyReport& all, const std::string& path,
+                  const Result<engine::VerifyReport>& one);
 
 // Prints the report; CORRUPTION, which becomes the exit code, when something is damaged.
 Status show_report(Invocation& call, const engine::VerifyReport& report, const std::string& what);
