@@ -7,7 +7,7 @@
 
 #include "format/log_batch.hpp"
 #include "kvhost/engine/write_batch.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 
 using namespace kvhost::engine;
 

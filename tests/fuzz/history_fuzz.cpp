@@ -5,7 +5,7 @@
 #include "history/history_page.hpp"
 #include "history/history_reader.hpp"
 #include "support/crash_file_system.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace engine = kvhost::engine;

@@ -8,7 +8,7 @@
 #include "log/log_format.hpp"
 #include "log/log_recovery.hpp"
 #include "support/crash_file_system.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 
 using namespace kvhost::engine;
 

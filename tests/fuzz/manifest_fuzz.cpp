@@ -8,7 +8,7 @@
 
 #include "kvhost/engine/inspect_manifest.hpp"
 #include "support/crash_file_system.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 #include "version/file_names.hpp"
 #include "version/manifest_format.hpp"
 #include "version/version_edit.hpp"

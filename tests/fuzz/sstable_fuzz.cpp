@@ -17,7 +17,7 @@
 #include "sstable/small_blocks.hpp"
 #include "sstable/table_frame.hpp"
 #include "sstable/table_reader.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 
 using namespace kvhost::engine;  // NOLINT(*-build-using-namespace)
 

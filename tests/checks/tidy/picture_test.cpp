@@ -48,7 +48,10 @@ TEST_CASE("layering: the picture allows exactly what the rules allow") {
   for (const Layer& layer : layers()) {
     const std::string box = box_of(layer.folder);
     if (box == "bench" || box == "examples") continue;
-    for (const std::string& folder : layer.may_include) enforced[box].insert(box_of(folder));
+    for (const std::string& folder : layer.may_include) {
+      // The picture has no arrows within a box.
+      if (box_of(folder) != box) enforced[box].insert(box_of(folder));
+    }
   }
   const Dependencies solid = arrows_in_picture("-->");
   Dependencies shown = arrows_in_picture("-.->");

@@ -71,7 +71,7 @@ TEST_CASE("encryption: after a change, no file has the old key or plain text") {
   story.finish_change();
   const auto check_files = [&](const std::string& directory) {
     const Files files = files_in(story.disk, directory);
-    CHECK(having_key(story.disk, directory, change.from) == "");
+    CHECK_THAT(having_key(story.disk, directory, change.from), Catch::Equals(""));
     CHECK(containing(files, kSecret).empty() == (change.to != kPlaintext));
     if (change.from == kPlaintext) return;
     // Only a plain MANIFEST shows the id, among its logged keys.
@@ -119,7 +119,7 @@ TEST_CASE("encryption: an empty encrypted WAL opens") {
   story.crash();
   story.reopen();
   story.kill();
-  CHECK(story.scan() == "");
+  CHECK_THAT(story.scan(), Catch::Equals(""));
   CHECK(story.engine().key_usage()->wal.contains(fixture_key()));
   story.finish_change();
 }
@@ -206,7 +206,7 @@ TEST_CASE("encryption: backups that overlap writes and rotations restore") {
   rotations.join();
   CHECK(failures == 0);
   for (const char* const directory : {"db", "copies", "backups"}) {
-    CHECK(containing(files_in(story.disk, directory), kSecret) == "");
+    CHECK_THAT(containing(files_in(story.disk, directory), kSecret), Catch::Equals(""));
   }
   story.crash();
   story.check_contents();
@@ -259,7 +259,7 @@ TEST_CASE("encryption: a replica's unused WAL loses its plain text") {
   story.reopen();
   REQUIRE_OK(story.engine().set_key(fixture_key()));
   story.finish_change();
-  CHECK(containing(files_in(story.disk, "db"), kSecret) == "");
+  CHECK_THAT(containing(files_in(story.disk, "db"), kSecret), Catch::Equals(""));
   story.options() = searchable_options();
   story.crash();
   story.check_contents();

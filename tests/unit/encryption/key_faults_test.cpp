@@ -34,9 +34,9 @@ void check_restarted(KeyStory& story, const KeyChange& change, bool was_set) {
   story.check_contents();
   if (change.to == kPlaintext) return;
   Files files = files_in(story.disk, "db");
-  REQUIRE(containing(files, "later") == "");
+  REQUIRE_THAT(containing(files, "later"), Catch::Equals(""));
   std::erase_if(files, [](const auto& file) { return file.first.starts_with("db/history/"); });
-  REQUIRE(containing(files, kSecret) == "");
+  REQUIRE_THAT(containing(files, kSecret), Catch::Equals(""));
 }
 
 TEST_CASE("encryption: a change survives a crash at every call") {

@@ -6,6 +6,7 @@
 #include "kvhost/engine/verify.hpp"
 #include "log/log_format.hpp"
 #include "sstable/table_frame.hpp"
+#include "unit/backup/archived_database.hpp"
 #include "verify/manifest_rewrite.hpp"
 #include "version/manifest_format.hpp"
 
@@ -128,6 +129,49 @@ TEST_CASE("encryption: a backup whose key is missing can be received, but not re
   CHECK((files_in(story.disk, "kept") == before));
 }
 
+TEST_CASE("encryption: a point-in-time restore needs the keys from its backup on") {
+  ArchivedDatabase database;
+  REQUIRE_OK(database.engine->set_key(fixture_key()));
+  database.back_up("first");
+  database.write_file(5);
+  REQUIRE_OK(database.engine->set_key(second_key()));
+  database.write_file(5);
+  const auto restore = [&] { return database.restore(database.disk, {}, "restored").status(); };
+
+  SECTION("all keys are present") {
+    REQUIRE_OK(restore());
+    database.check_holds("restored", database.states.back());
+    CHECK_FALSE(stored_key_usage(database.disk, "restored")->keys().contains(kPlaintext));
+  }
+  SECTION("a key of the history is missing") {
+    const std::string path = database.archive.files.at(GENERATE(0, 1)).path;
+    name_absent_key(database.disk, path);
+    check_is_missing(restore(), path);
+    CHECK_FALSE(*database.disk.exists("restored"));
+    VerifyReport report;
+    check_is_missing(verify_history(database.disk, database.archive, report), path);
+    CHECK(report.is_whole());
+  }
+  SECTION("the missing key precedes the backup") {
+    database.back_up("second");
+    database.write_file(5);
+    name_absent_key(database.disk, database.archive.files.at(0).path);
+    name_absent_key(database.disk, database.archive.files.at(1).path);
+    REQUIRE_OK(restore());
+    database.check_holds("restored", database.states.back());
+  }
+}
+
+TEST_CASE("encryption: a scrub does not call a table with a missing key corrupt") {
+  KeyStory story(fixture_key());
+  story.add(1);
+  story.flush();
+  const std::string path = last_file(story.disk, "db/tables/");
+  name_absent_key(story.disk, path);
+  check_is_missing(story.engine().scrub({}).status(), path);
+  CHECK(story.engine().statistics().scrub_damaged_tables == 0);
+}
+
 TEST_CASE("encryption: a key that was not added cannot become the write key") {
   KeyStory story(fixture_key());
   CHECK(story.engine().set_key(absent_key()).code() == StatusCode::ENCRYPTION_KEY_MISSING);
@@ -168,7 +212,7 @@ TEST_CASE("encryption: repair saves the intact blocks of a table, and keeps the 
   CHECK(report->tables_lost == 0);
   CHECK(report->tables_salvaged == (place == "nothing" ? 0 : 1));
   CHECK(stored_key_usage(story.disk, "repaired")->keys() == Keys{fixture_key()});
-  CHECK(containing(files_in(story.disk, "repaired"), kSecret) == "");
+  CHECK_THAT(containing(files_in(story.disk, "repaired"), kSecret), Catch::Equals(""));
   const auto engine = story.open_copy("repaired");
   CHECK(engine->encryption().write_key == fixture_key());
   if (place == "block") {

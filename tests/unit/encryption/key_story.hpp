@@ -9,7 +9,7 @@
 
 #include "base/coding.hpp"
 #include "file/whole_file.hpp"
-#include "support/fixture_key.hpp"
+#include "unit/encryption/fixture_key.hpp"
 #include "unit/engine/engine_story.hpp"
 
 #define REQUIRE_OK(status) REQUIRE((status).to_string() == "ok")
@@ -93,7 +93,7 @@ bool eventually(const Condition& holds) {
 
 class KeyStory : public Story {
  public:
-  explicit KeyStory(KeyId key, Options options = searchable_options()) : Story(std::move(options)) {
+  explicit KeyStory(KeyId key, const Options& options = searchable_options()) : Story(options) {
     REQUIRE_OK(engine().set_key(key));
   }
 
