@@ -72,8 +72,8 @@ struct FileHeader {
   uint32_t format_version = 0;
   KeyId key = kPlaintext;
 };
-// Of an SSTable, a MANIFEST, a WAL segment or a history file. Returns nothing unless the file begins
-// with the intact header of a known format. It needs no key.
+// Of an SSTable, a MANIFEST, a WAL segment or a history file. Returns nothing unless the file
+// begins with the intact header of a known format. It needs no key.
 Result<std::optional<FileHeader>> read_file_header(FileSystem& files, const std::string& path);
 
 // Wraps a batch for a replication strategy's log. Requires a key that was added.
