@@ -1,9 +1,6 @@
 #include "node/encryption_owner.hpp"
 
-#include <sys/resource.h>
-
 #include <algorithm>
-#include <fstream>
 #include <utility>
 
 #include "metrics/owner_metrics.hpp"
@@ -22,15 +19,6 @@ Steady::time_point next_scan(Steady::time_point began, Steady::duration least_pa
   return now + std::max(least_pause, (now - began) * 100);
 }
 
-// A core dump would hold the keys and cached data. The limit does not apply if the kernel pipes the
-// dump to a program, but the filter does.
-bool disable_core_dumps() {
-  const rlimit none{0, 0};
-  std::ofstream filter("/proc/self/coredump_filter");
-  filter << "0" << std::flush;
-  return ::setrlimit(RLIMIT_CORE, &none) == 0 && filter.good();
-}
-
 std::vector<std::string> plaintext_outputs_of(const NodeSettings& settings) {
   std::vector<std::string> outputs;
   if (std::ranges::count(settings.services, "changelog", &ComponentSettings::plugin) != 0) {
@@ -44,10 +32,6 @@ std::vector<std::string> plaintext_outputs_of(const NodeSettings& settings) {
 
 Result<NodeKeys> EncryptionOwner::load_keys(const NodeSettings& settings) {
   NodeKeys keys;
-  if (!settings.key_provider) return keys;
-  if (!disable_core_dumps()) {
-    context_.node_log.warning("core dumps could not be disabled, and would reveal the keys");
-  }
   KVHOST_TRY_ASSIGN(const ConfiguredKeys loaded, load_node_keys(settings, context_.services));
   for (const std::string& key : loaded.keys) {
     KVHOST_TRY_ASSIGN(const engine::KeyId id, engine::add_key(key));

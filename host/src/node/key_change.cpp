@@ -50,8 +50,8 @@ Status KeyChange::follow(engine::KeyId preferred) {
   if (after.write_key != key) return changed;
   if (key == before.write_key) return {};
   const std::string event = key == engine::kPlaintext
-                          ? "new data is no longer encrypted"
-                          : "new data is encrypted with the key " + engine::key_id_text(key);
+                                ? "new data is no longer encrypted"
+                                : "new data is encrypted with the key " + engine::key_id_text(key);
   if (before.was_ever_used()) {
     log_.log(engine::LogLevel::kInfo, event);
   } else {

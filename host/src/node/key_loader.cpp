@@ -1,6 +1,9 @@
 #include "node/key_loader.hpp"
 
+#include <sys/resource.h>
+
 #include <chrono>
+#include <fstream>
 #include <utility>
 
 #include "crash/code_map.hpp"
@@ -18,6 +21,15 @@ Status provider_failure(const Status& cause) {
   return {StatusCode::PLUGIN_ERROR, "cannot load the encryption keys: " + cause.message()};
 }
 
+// A core dump would hold the keys and cached data. The kernel ignores the limit if it pipes dumps
+// to a program. The filter then keeps the memory out of them, provided that /proc is mounted.
+Status disable_core_dumps() {
+  std::ofstream("/proc/self/coredump_filter") << "0\n";
+  const rlimit none{0, 0};
+  if (::setrlimit(RLIMIT_CORE, &none) == 0) return {};
+  return provider_failure({StatusCode::IO_ERROR, "core dumps cannot be turned off"});
+}
+
 Result<std::vector<std::string>> call_load(const ComponentInstance& provider) {
   static constexpr support::CallSite kLoad = support::blocking_call("load");
   const std::string name = provider.component().describe();
@@ -32,6 +44,7 @@ Result<std::vector<std::string>> call_load(const ComponentInstance& provider) {
 
 Result<ConfiguredKeys> load_node_keys(const NodeSettings& settings, HostServices& services) {
   if (!settings.key_provider) return ConfiguredKeys();
+  KVHOST_TRY(disable_core_dumps());
   Diagnostics diagnostics;
   PluginRegistry registry = PluginRegistry::scan(PluginRegistry::search_path(settings.plugin_path));
   const auto planned = plan_component(settings, *settings.key_provider, registry, diagnostics);

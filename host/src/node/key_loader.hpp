@@ -13,7 +13,8 @@
 namespace kvhost::host {
 
 // `settings` may be those that a reload is about to put in force. The provider is looked up in
-// their plugin path, so a new plugin file takes effect.
+// their plugin path, so a new plugin file takes effect. With a provider, it also turns off the
+// process's core dumps.
 Result<ConfiguredKeys> load_node_keys(const NodeSettings& settings, HostServices& services);
 
 }  // namespace kvhost::host

@@ -7,6 +7,7 @@
 #include "kvhost/datadir/change_record.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/encryption.hpp"
 #include "kvhost/engine/kept_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "plugin/plugin_registry.hpp"
@@ -107,24 +108,34 @@ Status ReplicaLog::restore_record(const std::string& data_dir) const {
 Result<ReplicaLog::Replayed> ReplicaLog::check() const {
   KVHOST_TRY_ASSIGN(const auto stored,
                     engine::stored_position(engine::posix_file_system(), state_));
-  kvh_position position{};
-  if (stored.strategy == strategy_) position = {stored.incarnation, stored.term, stored.index};
+  struct Seen {
+    kvh_position position{};
+    engine::KeyId missing_key = engine::kPlaintext;
+  } seen;
+  if (stored.strategy == strategy_) seen.position = {stored.incarnation, stored.term, stored.index};
   Replayed replayed;
-  replayed.stored_index = position.index;
+  replayed.stored_index = seen.position.index;
   kvh_state_machine counter{};
   counter.size = KVH_SIZE_TO(kvh_state_machine, applied);
-  counter.self = &position;
+  counter.self = &seen;
   counter.applied = [](void* self, kvh_position* out) noexcept {
-    *out = *static_cast<kvh_position*>(self);
+    *out = static_cast<Seen*>(self)->position;
   };
-  counter.apply = [](void* self, const kvh_position* first, const kvh_ordered_batch* /*batches*/,
-                     uint64_t count, uint64_t /*stride*/, kvh_results_sink /*sink*/,
+  counter.apply = [](void* self, const kvh_position* first, const kvh_ordered_batch* batches,
+                     uint64_t count, uint64_t stride, kvh_results_sink /*sink*/,
                      kvh_error* /*error*/) noexcept -> int32_t {
-    *static_cast<kvh_position*>(self) = {first->incarnation, first->term, first->index + count - 1};
+    Seen& so_far = *static_cast<Seen*>(self);
+    so_far.position = {first->incarnation, first->term, first->index + count - 1};
+    for (uint64_t i = 0; i < count && so_far.missing_key == engine::kPlaintext; ++i) {
+      const engine::KeyId key =
+          engine::key_of_batch(detail::to_view(detail::strided(batches, stride, i).bytes));
+      if (!engine::check_key(key, {})) so_far.missing_key = key;
+    }
     return KVH_OK;
   };
   KVHOST_TRY(replay_log(data_dir_, strategy_, config_file_, &counter, replayed.corruption));
-  replayed.last_index = position.index;
+  KVHOST_TRY(engine::check_key(seen.missing_key, "the " + strategy_ + " log in " + data_dir_));
+  replayed.last_index = seen.position.index;
   return replayed;
 }
 

@@ -1,35 +1,14 @@
 #include "encryption/offline_keys.hpp"
 
-#include <sys/resource.h>
-
-#include <cerrno>
-#include <fstream>
-#include <system_error>
-
 #include "kvhost/engine/encryption.hpp"
 #include "kvhost/host/configured_keys.hpp"
 
 namespace kvhost::kvctl {
-namespace {
-
-Status forbid_core_dumps() {
-  // The kernel ignores the limit if it pipes dumps to a program. The filter then keeps the memory
-  // out of them, provided that /proc is mounted.
-  std::ofstream("/proc/self/coredump_filter") << "0\n";
-  const rlimit none{0, 0};
-  if (::setrlimit(RLIMIT_CORE, &none) == 0) return {};
-  return {StatusCode::IO_ERROR,
-          "cannot turn off core dumps: " + std::generic_category().message(errno)};
-}
-
-}  // namespace
 
 Status add_configured_keys(const Invocation& call) {
   const auto file = call.option("config");
   if (!file) return {};
   KVHOST_TRY_ASSIGN(const host::ConfiguredKeys configured, host::load_configured_keys(*file));
-  if (configured.keys.empty()) return {};
-  KVHOST_TRY(forbid_core_dumps());
   for (const std::string& key : configured.keys) KVHOST_TRY(engine::add_key(key).status());
   return {};
 }

@@ -2,6 +2,7 @@
 import base64
 import json
 import os
+import shutil
 import signal
 
 import live
@@ -125,3 +126,22 @@ class MemberKeys(KeysFieldTest):
         for command in (["verify"], ["repair"], ["cluster", "recover"]):
             self.check_misses(key_id, leader.data, *command, leader.data)
             kvctl(*command, leader.data, "--config", leader.config_file)
+
+    def test_a_key_that_only_the_log_has(self):
+        nodes = self.cluster(3, self.set_keys(new_key()))
+        leader = self.leader(nodes)
+        leader.put("key")
+        key_id = write_key(leader)
+        for node in nodes:
+            node.kill()
+        # An empty database without a key takes the place of the member's own.
+        plain = self.node()
+        plain.start().wait_ready().stop()
+        for path in find(leader.data, "MANIFEST-*") + find(leader.data, "*.sst"):
+            path.unlink()
+        shutil.rmtree(leader.data / "wal", ignore_errors=True)
+        shutil.copytree(plain.data / "wal", leader.data / "wal")
+        for path in [plain.data / "CURRENT", *find(plain.data, "MANIFEST-*")]:
+            shutil.copy(path, leader.data)
+        for command in (["verify"], ["repair"], ["cluster", "recover"]):
+            self.check_misses(key_id, leader.data, *command, leader.data)

@@ -37,7 +37,7 @@ struct EncryptionSummary {
   // The write key, and each key that occurs in `usage`.
   std::vector<std::string> needed_keys;
   std::vector<KeyBytes> usage;
-  // What keeps a change of the key from beginning or ending, with the remedy. Empty if nothing does.
+  // What keeps a change of the key from beginning or ending, with the remedy. May be empty.
   std::string obstacle;
   // Only those with another key than the write key.
   std::vector<KeptDirectory> kept_directories;
