@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "key_lines.hpp"
-#include "kvhost/base64.hpp"
 #include "kvhost/child_process.hpp"
 #include "kvhost/plugin.hpp"
 #include "kvhost/size_text.hpp"
@@ -50,11 +49,16 @@ std::vector<std::string> own_environment() {
 }
 
 // A script that traces its commands, as with `set -x`, writes the keys to its standard error too.
+// A longer run of digits without padding is more likely a path.
 void hide_keys(std::string& text) {
-  for (std::size_t end = text.find('=', kKeyDigits); end != std::string::npos;
-       end = text.find('=', end + 1)) {
-    if (!decode_base64(std::string_view(text).substr(end - kKeyDigits, kKeyDigits))) continue;
-    text.replace(end - kKeyDigits, kKeyDigits, kKeyDigits, '*');
+  constexpr const char* kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  for (std::size_t start = text.find_first_of(kDigits); start != std::string::npos;) {
+    const std::size_t end = std::min(text.find_first_not_of(kDigits, start), text.size());
+    if (end - start == kKeyDigits || (end - start > kKeyDigits && text[end] == '=')) {
+      text.replace(end - kKeyDigits, kKeyDigits, kKeyDigits, '*');
+    }
+    start = text.find_first_of(kDigits, end);
   }
 }
 

@@ -60,8 +60,7 @@ Status EncryptionOwner::open() {
   engine::Engine& database = storage_.engine();
   change_.emplace(database, membership_.members(), membership_.strategy() == nullptr,
                   context_.node_log);
-  const detail::MutexLock lock(mutex_);
-  return change_->follow(keys_.preferred);
+  return change_->follow();
 }
 
 void EncryptionOwner::start() {
@@ -125,14 +124,9 @@ uint64_t EncryptionOwner::erased_through() const {
 }
 
 void EncryptionOwner::step() {
-  engine::KeyId preferred = engine::kPlaintext;
-  {
-    const detail::MutexLock lock(mutex_);
-    preferred = keys_.preferred;
-  }
   const engine::KeyId old_key = membership_.members().keys().write_key();
   // A failure becomes the obstacle.
-  static_cast<void>(change_->follow(preferred));
+  static_cast<void>(change_->follow());
   const Steady::time_point now = Steady::now();
   if (ReplicationAdapter* const ordering = membership_.ordering()) {
     change_->erase_log(ordering->state_machine(), erased_through(), now);
@@ -142,6 +136,14 @@ void EncryptionOwner::step() {
   const std::string obstacle = change_->obstacle();
   const detail::MutexLock lock(mutex_);
   summary_.obstacle = obstacle.empty() ? census_failure_ : obstacle;
+  // A peer or a compaction can begin to use a key while a reload removes it.
+  for (const engine::KeyId key : needed_) {
+    if (key == engine::kPlaintext || std::ranges::count(keys_.ids, key) != 0) continue;
+    if (!engine::check_key(key, {}) || change_->is_unused()) continue;
+    summary_.obstacle = "this node's data has the key " + engine::key_id_text(key) +
+                        ", which was removed; add it to [encryption] again and send SIGHUP, "
+                        "because the next start needs it";
+  }
 }
 
 void EncryptionOwner::count_keys() {

@@ -30,7 +30,8 @@ bool KeyChange::may_change_alone(engine::KeyId preferred) const {
   return is_unused() && !is_in_plaintext_cluster && !members_.keys().is_contradicted();
 }
 
-Status KeyChange::follow(engine::KeyId preferred) {
+Status KeyChange::follow() {
+  const engine::KeyId preferred = members_.keys().preferred();
   const engine::EncryptionState before = database_.encryption();
   members_.keys().set_stored(before);
   engine::KeyId key = preferred;
@@ -39,6 +40,8 @@ Status KeyChange::follow(engine::KeyId preferred) {
     waits = members_.key_disagreement();
     if (!waits.empty() || members_.level() < kEncryptionLevel) key = before.write_key;
   }
+  // After a reload meanwhile, the checks above were about another key.
+  if (preferred != members_.keys().preferred()) key = before.write_key;
   obstacle_ = waits;
   if (key == before.write_key && !is_unfinished_) return {};
 

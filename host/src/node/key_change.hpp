@@ -28,9 +28,9 @@ class KeyChange {
   // Whether this node is a member that holds no data, and knows of no agreed key.
   bool is_unused() const;
 
-  // Makes `preferred` the write key if that is due. It may block for a flush. It fails only if
-  // the write key has stayed as it was.
-  Status follow(engine::KeyId preferred);
+  // Makes the preferred key the write key if that is due. It may block for a flush. It fails only
+  // if the write key has stayed as it was.
+  Status follow();
   // Advances the erasure of a strategy's log, which has confirmed `erased_through`.
   void erase_log(StateMachine& state, uint64_t erased_through, Time now);
   // Why the change waits, with the remedy, or an empty text.

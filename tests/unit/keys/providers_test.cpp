@@ -127,10 +127,11 @@ TEST_CASE("key-command: a program that cannot be found is named") {
 }
 
 TEST_CASE("key-command: a failure shows the end of the standard error, and no key") {
-  const std::string message = run_script("echo output; seq 50000 >&2; set -x; echo " + kNewLine +
-                                         "; echo denied >&2; exit 3")
-                                  .status()
-                                  .message();
+  const std::string line = kNewLine.substr(0, GENERATE(43U, 44U));  // the padding is optional
+  const std::string message =
+      run_script("echo output; seq 50000 >&2; set -x; echo " + line + "; echo denied >&2; exit 3")
+          .status()
+          .message();
   CHECK_THAT(message, Contains("sh exited with code 3") && Contains("denied"));
   CHECK_THAT(message, !Contains(kNewLine.substr(0, 12)) && !Contains("output"));
   CHECK(message.size() < 500);

@@ -70,6 +70,11 @@ TEST_CASE_METHOD(KeyedPair, "member keys: a peer with an unknown write key is re
   own.keys().configure(kOldKey, {kOldKey, kNewKey});
   CHECK(hear().is_ok());
 
+  // The peer may have acted on a report from before the reload.
+  own.keys().configure(kNewKey, {kNewKey, kOldKey});
+  own.keys().configure(kOldKey, {kOldKey});
+  CHECK(hear().is_ok());
+
   boost::json::value report = boost::json::parse(peer.report());
   report.as_object()[GENERATE("preferred_key", "write_key", "older_keys")] = "not an id";
   CHECK(own.take_report("peer", boost::json::serialize(report)).code() ==

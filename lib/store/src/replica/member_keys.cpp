@@ -40,7 +40,13 @@ void MemberKeys::configure(engine::KeyId preferred, KeyIds configured) {
                 "the preferred key is not configured");
   const detail::MutexLock lock(mutex_);
   preferred_ = preferred;
+  once_preferred_.insert(preferred);
   configured_ = std::move(configured);
+}
+
+engine::KeyId MemberKeys::preferred() const {
+  const detail::MutexLock lock(mutex_);
+  return preferred_;
 }
 
 void MemberKeys::set_stored(const engine::EncryptionState& stored) {
@@ -95,7 +101,9 @@ Status MemberKeys::take_report(std::string_view id, uint64_t level,
   const engine::KeyId key = parsed->write_key;
   const detail::MutexLock lock(mutex_);
   if (const auto member = others_.find(id); member != others_.end()) member->second = parsed;
-  if (key == engine::kPlaintext || configured_.contains(key)) return {};
+  if (key == engine::kPlaintext || configured_.contains(key) || once_preferred_.contains(key)) {
+    return {};
+  }
   const std::string text = engine::key_id_text(key);
   return Status(StatusCode::ENCRYPTION_KEY_MISSING,
                 std::string(id) + " encrypts its data with the key " + text +

@@ -34,11 +34,13 @@ class MemberKeys {
   void configure(engine::KeyId preferred, KeyIds configured);
   void set_stored(const engine::EncryptionState& stored);
   void set_needed(KeyIds needed);
+  engine::KeyId preferred() const;
   engine::KeyId write_key() const { return write_key_.load(std::memory_order_acquire); }
 
   // Adds nothing for a node that does not use encryption.
   void add_to_report(boost::json::object& report) const;
-  // Fails with ENCRYPTION_KEY_MISSING if that node writes with a key that is not configured here.
+  // Fails with ENCRYPTION_KEY_MISSING if that node writes with a key that is not configured here,
+  // and that this process has never preferred.
   Status take_report(std::string_view id, uint64_t level, const boost::json::value& report);
   void set_others(const std::vector<std::string>& ids);
 
@@ -68,6 +70,8 @@ class MemberKeys {
   mutable detail::Mutex mutex_;
   engine::KeyId preferred_ KVHOST_GUARDED_BY(mutex_) = engine::kPlaintext;
   KeyIds configured_ KVHOST_GUARDED_BY(mutex_);
+  // A peer may adopt one of these just as a reload withdraws it. The engine still has them.
+  KeyIds once_preferred_ KVHOST_GUARDED_BY(mutex_);
   KeyIds needed_ KVHOST_GUARDED_BY(mutex_);
   bool was_ever_used_ KVHOST_GUARDED_BY(mutex_) = false;
   // A member that has not reported since this node started has no value.
