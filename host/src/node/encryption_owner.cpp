@@ -60,7 +60,11 @@ Status EncryptionOwner::open() {
   engine::Engine& database = storage_.engine();
   change_.emplace(database, membership_.members(), membership_.strategy() == nullptr,
                   context_.node_log);
-  return change_->follow();
+  const Status followed = change_->follow();
+  // A node on a full disk must still serve reads. It refuses writes until step() has succeeded.
+  const bool would_write_plaintext =
+      database.encryption().write_key == engine::kPlaintext && database.background_error().is_ok();
+  return would_write_plaintext ? followed : Status();
 }
 
 void EncryptionOwner::start() {
@@ -92,8 +96,8 @@ Status EncryptionOwner::check_is_not_needed(engine::KeyId key, const KeyIds& nee
   if (need.empty()) return {};
   return {StatusCode::CONFIG_ERROR,
           "[encryption]: the key " + engine::key_id_text(key) + " is missing, but " + need +
-              ". Keep it after the new key, or with enabled = false, until `kvctl encryption "
-              "status` reports that no member needs it"};
+              ". Keep the section and this key until `kvctl encryption status` reports that no "
+              "member needs it. To stop using it, put a new key first, or set enabled = false"};
 }
 
 Result<NodeKeys> EncryptionOwner::prepare(const NodeSettings& next) {

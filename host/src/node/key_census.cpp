@@ -72,15 +72,10 @@ std::vector<support::KeptDirectory> find_kept_directories(const std::string& dat
                                                           const std::string& backup_dir,
                                                           engine::KeyId write_key) {
   std::vector<support::KeptDirectory> kept;
-  // These may also hold a strategy's log, whose keys are not known.
+  // These may hold a strategy's log, whose keys are not known.
   for (const std::string& path : {data_dir + "/" + kDamagedDirectory, data_dir + ".damaged",
                                   data_dir + "/" + kOldStrategyFolder}) {
-    if (!engine::posix_file_system().exists(path).value_or(false)) continue;
-    std::map<std::string, KeyIds> databases;
-    find_databases(path, kDeepestDatabase, databases);
-    KeyIds keys;
-    for (auto& [directory, own] : databases) keys.merge(own);
-    kept.push_back(kept_directory(path, keys));
+    if (engine::posix_file_system().exists(path).value_or(false)) kept.push_back({path, {}});
   }
   std::map<std::string, KeyIds> checkpoints;
   if (!backup_dir.empty()) find_databases(backup_dir, kDeepestDatabase, checkpoints);

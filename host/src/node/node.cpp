@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "kvhost/version.h"
+#include "node/key_loader.hpp"
 #include "node/next_strategy.hpp"
 #include "node/self_replacement.hpp"
 
@@ -138,6 +139,11 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
   KVHOST_TRY(node.components_.create(diagnostics, may_be_other_user));
   // The stored users are not known without the data.
   if (!settings.security.stores_users) node.components_.check_limited_users(diagnostics);
+  if (traits == nullptr) {
+    // Only a warning, because the node's user and environment may differ from those of this check.
+    const Status keys = load_node_keys(settings, node.context_.services).status();
+    if (!keys) diagnostics.warn({}, keys.message());
+  }
   if (traits != nullptr) *traits = node.membership_.choice().traits;
   return {};
 }

@@ -8,6 +8,7 @@
 #include "cluster/all_nodes.hpp"
 #include "cluster/one_cluster.hpp"
 #include "command_table.hpp"
+#include "diagnosis/encryption_findings.hpp"
 #include "encryption/key_report.hpp"
 #include "json_path.hpp"
 #include "kvhost/engine/encryption.hpp"
@@ -146,6 +147,9 @@ void show_member_keys(Invocation& call, const std::vector<Member>& members) {
 
 std::string verdict_on(const std::string& key, const KeyNeeds& needs, const KeyReport& report) {
   const bool is_plain = key == support::kPlaintextName;
+  if (!needs.waiting.empty()) {
+    return "chosen on " + listed(needs.waiting) + ", but the change has not begun there";
+  }
   if (needs.is_current) {
     return (is_plain ? "not encrypted on " : "in use on ") + listed(needs.members);
   }
@@ -182,9 +186,12 @@ Texts member_warnings(const std::vector<Member>& members) {
     const support::EncryptionSummary& summary = *member.status.encryption;
     const std::string name = name_with_shard(member);
     if (!summary.obstacle.empty()) warnings.push_back(name + ": " + summary.obstacle);
+    if (summary.obstacle.empty() && summary.needed_keys.size() > 1) {
+      warnings.push_back(name + ": " + support::key_change_advice(summary));
+    }
     for (const support::KeptDirectory& kept : summary.kept_directories) {
       warnings.push_back(name + " keeps " + kept.path +
-                         (kept.keys.empty() ? ", whose keys are unknown"
+                         (kept.keys.empty() ? ", which may hold plain text or any earlier key"
                                             : ", with these keys: " + listed(kept.keys)));
     }
     if (summary.plaintext_outputs.empty()) continue;
@@ -205,6 +212,7 @@ void show_key_report(Invocation& call, const std::vector<Member>& members,
     out << '\n'
         << (backups.places.empty() ? "No backups were examined; --backups DIR shows their keys.\n"
                                    : "")
+        << "Only the first configured key encrypts new data.\n"
         << "Keep each backup's keys, and all later keys for the history that follows it.\n";
   }
   Texts warnings = member_warnings(members);

@@ -15,6 +15,9 @@ void add_member_needs(const Member& member, KeyReport& report) {
     return key.empty() ? std::string(support::kPlaintextName) : key;
   };
   report.keys[or_plaintext(summary.preferred_key)].is_current = true;
+  if (summary.preferred_key != summary.write_key) {
+    report.keys[summary.preferred_key].waiting.push_back(name_with_shard(member));
+  }
   std::set<std::string> needed(summary.needed_keys.begin(), summary.needed_keys.end());
   needed.insert({or_plaintext(summary.preferred_key), or_plaintext(summary.write_key)});
   for (const support::KeyBytes& used : summary.usage) needed.insert(used.key);

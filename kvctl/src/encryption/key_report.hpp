@@ -23,8 +23,9 @@ struct BackupKeys {
 };
 
 struct KeyNeeds {
-  bool is_current = false;                                  // a member prefers it for new data
-  std::vector<std::string> members;                         // that need it
+  bool is_current = false;           // a member prefers it for new data
+  std::vector<std::string> members;  // that need it
+  std::vector<std::string> waiting;  // the members that prefer it, but write with another
   std::map<std::string, std::vector<std::string>> backups;  // their names, by place
   std::vector<std::string> histories;  // the places whose history files have it
 };

@@ -23,10 +23,24 @@ Finding progress_of(const EncryptionSummary& summary) {
   std::erase(others, summary.preferred_key);
   if (others.empty()) return {"encryption", state, {}};
   return encryption_warning(state + "; some data still has " + list_of(others),
-                            "wait, and follow the change with `kvctl encryption status`");
+                            key_change_advice(summary));
 }
 
 }  // namespace
+
+std::string key_change_advice(const EncryptionSummary& summary) {
+  const auto is_old_in = [&](const char* place) {
+    return std::ranges::any_of(summary.usage, [&](const KeyBytes& used) {
+      return used.place == place && used.key != summary.write_key;
+    });
+  };
+  if (is_old_in("tables")) {
+    return "wait while the tables are rewritten; if that stops, run `kvctl scrub`";
+  }
+  if (!is_old_in("history")) return "wait a few seconds while the logs are renewed";
+  return "wait until the older history has expired; to give it up sooner, set a short [history] "
+         "retention";
+}
 
 std::vector<Finding> examine_encryption(const NodeStatus& status) {
   if (!status.encryption) return {};
@@ -35,7 +49,8 @@ std::vector<Finding> examine_encryption(const NodeStatus& status) {
   for (const KeptDirectory& kept : summary.kept_directories) {
     findings.push_back(encryption_warning(
         kept.path + " is not rewritten, and holds " +
-            (kept.keys.empty() ? "older files" : "files with " + list_of(kept.keys)),
+            (kept.keys.empty() ? "files that may have plain text or any earlier key"
+                               : "files with " + list_of(kept.keys)),
         "delete it when you no longer need it, and keep its keys until then"));
   }
   if (summary.write_key == kPlaintextName) return findings;

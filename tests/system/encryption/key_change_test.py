@@ -6,7 +6,7 @@ from pathlib import Path
 from backups import now, with_backups
 from keys import (PLAINTEXT, SECRET, Key, files_with, secrets, summary, use_keys,
                   wait_for_only, with_keys)
-from nodes import FieldTest, wait_until
+from nodes import FieldTest, kvctl, wait_until
 from shards import ShardedFieldTest
 from upgrade.mixed_releases_test import PREVIOUS, level, use_release
 
@@ -152,6 +152,25 @@ class Raft(Standalone):
         self.check_is_gone(nodes, bytes.fromhex(first.id))
         self.assertEqual(nodes[1].get_all(), values)
         self.check_replicas(nodes)
+
+    def test_a_checkpoint_in_plain_text_does_not_turn_encryption_off(self):
+        nodes = self.start(self.group({"history.retention": "1h"}))
+        nodes[0].put("earlier")
+        nodes[0].kvctl("backup", "create", self.folder / "backups", "--name", "plain")
+        key = Key()
+        for node in nodes:
+            with_keys(node, key).kill()
+            node.wipe()
+        kvctl("cluster", "restore", self.folder / "backups/plain", nodes[0].data)
+        for node in nodes:
+            node.start()
+        wait_until(lambda: summary(nodes[0]).get("write_key") == key.id, "the seed encrypts")
+        self.write(nodes[0], {}, 100)
+        self.check_replicas(nodes)
+        for node in nodes:
+            node.kvctl("flush")
+            self.assertEqual(node.log().count("new data is encrypted"), 1)
+        self.check_hides_data(nodes)
 
     def test_an_old_member_keeps_the_way_back_open(self):
         nodes, values = self.running_with_data()

@@ -1,7 +1,7 @@
 """A missing or wrong key changes no file, and starts no healing."""
 from key_change_test import ChangeFieldTest
 from keys import Key, fingerprint, summary, use_keys, wait_for_only, with_keys
-from nodes import wait_until
+from nodes import kvctl, wait_until
 from requirements import release
 from upgrade.mixed_releases_test import PREVIOUS
 
@@ -38,9 +38,20 @@ class Standalone(ChangeFieldTest):
         node.stop()
         before = fingerprint(node.data)
         self.assertEqual(node.start().exit_code(), 70)
+        checked = kvctl("config", "check", node.config_file)
+        self.assertIn("cannot load the encryption keys", checked.stdout + checked.stderr)
         self.assertEqual(fingerprint(node.data), before)
         source.write_text(key.line)
         self.assertEqual(node.start().wait_ready().get_all(), values)
+
+    def test_a_failure_at_the_first_start_leaves_nothing_behind(self):
+        nodes = [with_keys(node, key) for key in [Key()] for node in self.group()]
+        path = nodes[0].config_file.with_suffix(".keys")
+        path.rename(self.folder / "aside")
+        self.assertEqual(nodes[0].start().exit_code(), 70)
+        (self.folder / "aside").rename(path)
+        self.write(self.start(nodes)[0], {}, 10)
+        self.check_hides_data(nodes)
 
 
 class Raft(Standalone):

@@ -282,7 +282,7 @@ Status Members::admit_encrypted() const {
   const std::string cause = key_disagreement();
   return {StatusCode::NOT_SUPPORTED,
           "encrypted writes require that all members have reported the same key" +
-              (cause.empty() ? "" : ", but " + cause)};
+              (cause.empty() ? "; run `kvctl doctor` on each member" : ", but " + cause)};
 }
 
 Status Members::admit(std::string_view batch) const {

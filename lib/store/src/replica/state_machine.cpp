@@ -33,6 +33,16 @@ bool is_unreadable(const Status& status) {
          status.code() == StatusCode::ENCRYPTION_KEY_MISSING;
 }
 
+// An installed checkpoint brings its own write key, perhaps none. The next batch must not get it if
+// this node has moved on already. The host's change of the key repeats a call that fails.
+void keep_write_key(engine::Engine& engine, MemberKeys& keys) {
+  const engine::KeyId key = keys.write_key();
+  if (key != engine::kPlaintext && key == keys.preferred() && !keys.is_contradicted()) {
+    static_cast<void>(engine.set_key(key));
+  }
+  keys.set_stored(engine.encryption());
+}
+
 // Tells a strategy the result of each batch that was applied.
 void tell_results(kvh_results_sink sink, uint64_t first_index, uint64_t index,
                   const std::vector<engine::WriteResult>& results) {
@@ -313,7 +323,7 @@ int32_t StateMachine::commit_install(uint64_t install, kvh_error* error) {
   const auto position = transfer_.commit_install(install);
   if (!position) return detail::write_status(error, position.error());
   static_cast<void>(seal_.reload());
-  if (members() != nullptr) members()->keys().set_stored(engine_.encryption());
+  if (members() != nullptr) keep_write_key(engine_, members()->keys());
   if (monitor() != nullptr) monitor()->installed();
   digest_points_.passed(position->index);
   wake_waiters(position->index);

@@ -5,8 +5,8 @@
  *
  * Reload:   at startup and at every reload, the host creates an instance, starts it, calls `load`
  *           once, and then stops and destroys it. It never calls `reconfigure`. kvctl does the same
- *           for a stopped node. --check-config only creates the instance, so do not fetch keys in
- *           `create`.
+ *           for a stopped node. So does --check-config, which only warns if `load` fails, so
+ *           validate the options in `create`.
  * Services: the provider runs before the data directory is open, so it has no store or journal.
  * Secrets:  a key must not appear in an error or a log line.
  */
