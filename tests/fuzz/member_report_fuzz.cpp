@@ -96,6 +96,7 @@ class Receiver {
     monitor_.node.now_ms += 1000;
     const StatusCode code = members_.take_report(id, report).code();
     require(code == StatusCode::OK || code == StatusCode::PROTOCOL_ERROR ||
+                code == StatusCode::ENCRYPTION_KEY_MISSING ||
                 code == StatusCode::FORMAT_UNSUPPORTED || code == StatusCode::CONFLICT,
             "the error code");
     evaluate_members();

@@ -144,7 +144,8 @@ TEST_CASE("layering: other libraries include only these headers of the store") {
       "request/activity_count.hpp",   "request/filter_chain.hpp",       "request/node_facts.hpp",
       "request/node_owners.hpp",      "request/ordering.hpp",           "request/pending_call.hpp",
       "request/permissions.hpp",      "request/request_checks.hpp",     "request/store_counters.hpp",
-      "runtime/executor_service.hpp", "runtime/timer_service.hpp"};
+      "runtime/executor_service.hpp", "runtime/timer_service.hpp",      "replica/member_keys.hpp",
+      "replica/encrypted_batches.hpp"};
   std::set<std::string> paths;
   for (const auto& file : sources()) paths.insert(file.path);
   std::set<std::string> used;
