@@ -272,6 +272,9 @@ class EngineImpl final : public Engine,
   std::shared_mutex use_mutex_;
   Mutex close_mutex_;
   Mutex checkpoint_mutex_;
+
+  Mutex former_keys_mutex_;
+  std::set<KeyId> former_keys_ KVHOST_GUARDED_BY(former_keys_mutex_);  // write keys since the open
 };
 
 }  // namespace kvhost::engine

@@ -52,6 +52,10 @@ Status EngineImpl::set_key(KeyId key) {
 // Each step does nothing if it has this key already, so a call that has failed can be repeated.
 Status EngineImpl::begin_files_with(KeyId key) {
   KVHOST_TRY(errors_.refusal());
+  {
+    const MutexLock lock(former_keys_mutex_);
+    former_keys_.insert(versions_->write_key());
+  }
   const Status recorded = versions_->set_key(key, applied_position());
   if (!versions_->status()) errors_.report("writing the MANIFEST", recorded);
   KVHOST_TRY(recorded);
@@ -73,8 +77,16 @@ EncryptionState EngineImpl::encryption() {
 Result<KeyUsage> EngineImpl::key_usage() {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
-  return or_out_of_memory(
-      [&] { return key_usage_of(files_, versions_->directory(), *versions_->current()); });
+  return or_out_of_memory([&]() -> Result<KeyUsage> {
+    KVHOST_TRY_ASSIGN(KeyUsage usage,
+                      key_usage_of(files_, versions_->directory(), *versions_->current()));
+    if (usage.tables.size() == usage.tables.count(versions_->write_key())) return usage;
+    // A merge of those older tables may have begun under an earlier write key, and its output has
+    // no header on the disk yet.
+    const MutexLock lock(former_keys_mutex_);
+    for (const KeyId key : former_keys_) usage.tables.try_emplace(key, 0);
+    return usage;
+  });
 }
 
 }  // namespace kvhost::engine

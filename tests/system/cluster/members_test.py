@@ -38,7 +38,7 @@ class Members:
         nodes[2].start()
         self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 7)
         nodes[2].kill()
-        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n8\n")
+        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n9\n")
         self.assertEqual(nodes[2].start().exit_code(), 65)
 
 

@@ -125,7 +125,7 @@ class NewerFormats(DiskFieldTest):
             node = self.killed_node()
             path = next(path for path in sorted(find(node.data, pattern))
                         if path.read_bytes()[:8] in (b"KVHOSTWL", b"kvhmanif"))
-            overwrite(path, 8, struct.pack("<I", 2))
+            overwrite(path, 8, struct.pack("<I", 3))
             for command in ["verify"], ["repair", "--in-place"]:
                 failed = kvctl(*command, node.data, check=False)
                 self.assertNotEqual(failed.returncode, 0)

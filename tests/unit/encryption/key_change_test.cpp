@@ -94,6 +94,21 @@ TEST_CASE("encryption: after a change, no file has the old key or plain text") {
   check_files("db");
 }
 
+TEST_CASE("encryption: a key that a running merge may have is listed until the rewrite ends") {
+  KeyStory story(kPlaintext, searchable_options(/*has_history=*/false));
+  story.fill();
+  story.flush();
+  REQUIRE_OK(story.engine().wait_until_idle());
+  story.faults.fail("read *.sst nth=1 always EIO");
+  REQUIRE_OK(story.engine().set_key(fixture_key()));
+  REQUIRE_OK(story.engine().set_key(second_key()));
+  CHECK(story.engine().key_usage()->tables.contains(fixture_key()));
+  story.faults.heal();
+  story.reopen();
+  story.wait_for_rewrites(second_key());
+  story.check_contents();
+}
+
 TEST_CASE("encryption: the history stays readable across changes of the key") {
   KeyStory story(kPlaintext);
   std::map<uint64_t, std::string> values;
