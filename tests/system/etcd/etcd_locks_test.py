@@ -24,7 +24,7 @@ class Contention:
             raise unittest.SkipTest("this build has no Go client of etcd")
         nodes = self.cluster(3)
         for node in nodes:
-            self.wait_healthy(node)
+            self.wait_healthy(node.settle())  # Leases need the feature level to have risen.
         contenders = Program(self, GO_CLIENT, "contend", *(f"{node.host}:{ETCD}" for node in nodes))
         self.wait_for_turns(contenders)
         for stop in (Node.kill, Node.pause, Node.kill):

@@ -203,7 +203,7 @@ TEST_CASE("manifests that are none, or of another strategy, are refused with wor
              Contains("created by the strategy test, found one created by \"raft\""));
   std::string unknown = checkpoint->manifest;
   unknown.replace(unknown.find("\"format\":1"), 10, "\"format\":9");
-  CHECK_THAT(refusal(unknown), Contains("expected format 1, found 9"));
+  CHECK_THAT(refusal(unknown), Contains("expected format 1 or 2, found 9"));
   std::string evil = checkpoint->manifest;
   evil.replace(evil.find("CURRENT"), 7, "../EVIL");
   CHECK_THAT(refusal(evil), Contains("../EVIL"));
