@@ -85,7 +85,9 @@ def suspects_in_unit(unit: list[Source], scratch: Path) -> list[Source]:
         return suspects
     # Two files may define the same file-local name. The checks skip code that has errors, so the
     # other files are checked again.
-    suspects = suspects or unit
+    includers = [source for source in unit
+                 if named & {Path(name).resolve() for name in source.inputs}]
+    suspects = suspects or includers or unit
     print("lint: clang-tidy: checked separately, because their unit does not compile:",
           *(source.path.name for source in suspects), flush=True)
     return suspects + suspects_in_unit([other for other in unit if other not in suspects], scratch)
