@@ -21,7 +21,7 @@ using Keys = std::set<KeyId>;
 
 // Every key and every value of a KeyStory contains it.
 inline constexpr std::string_view kSecret = "secret";
-inline constexpr uint64_t kRetentionMs = 3'600'000;
+inline constexpr uint64_t kKeyStoryRetentionMs = 3'600'000;
 
 inline KeyId second_key() { return *add_key(std::string(32, '2')); }
 
@@ -42,7 +42,7 @@ inline Options searchable_options(bool has_history = true) {
   options.compression = ::kvhost::Codec::kNone;
   options.wal_segment_size = 8192;
   options.block_size = 512;
-  if (has_history) options.history_retention = std::chrono::milliseconds(kRetentionMs);
+  if (has_history) options.history_retention = std::chrono::milliseconds(kKeyStoryRetentionMs);
   return options;
 }
 
@@ -156,7 +156,7 @@ class KeyStory : public Story {
     const Keys wanted = {engine().encryption().write_key};
     wait_for_rewrites(*wanted.begin());
     REQUIRE(eventually([&] {
-      clock.advance_ms(kRetentionMs);
+      clock.advance_ms(kKeyStoryRetentionMs);
       return engine().key_usage()->keys() == wanted;
     }));
   }
