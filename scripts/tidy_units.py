@@ -85,6 +85,7 @@ def suspects_in_unit(unit: list[Source], scratch: Path) -> list[Source]:
         return suspects
     # Two files may define the same file-local name. The checks skip code that has errors, so the
     # other files are checked again.
+    # If the errors are only in a header, the files that include it are the suspects.
     includers = [source for source in unit
                  if named & {Path(name).resolve() for name in source.inputs}]
     suspects = suspects or includers or unit

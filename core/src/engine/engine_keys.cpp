@@ -80,9 +80,10 @@ Result<KeyUsage> EngineImpl::key_usage() {
   return or_out_of_memory([&]() -> Result<KeyUsage> {
     KVHOST_TRY_ASSIGN(KeyUsage usage,
                       key_usage_of(files_, versions_->directory(), *versions_->current()));
-    if (usage.tables.size() == usage.tables.count(versions_->write_key())) return usage;
-    // A merge of those older tables may have begun under an earlier write key, and its output has
-    // no header on the disk yet.
+    const bool has_older_tables = usage.tables.size() > usage.tables.count(versions_->write_key());
+    if (!has_older_tables) return usage;
+    // A merge of such tables may have begun under an earlier write key. Its output has no header on
+    // the disk yet, so each of those keys counts as used.
     const MutexLock lock(former_keys_mutex_);
     for (const KeyId key : former_keys_) usage.tables.try_emplace(key, 0);
     return usage;
