@@ -4,5 +4,6 @@ if(TARGET kvhost_leader_follower_protocol AND TARGET kvhost_health)
   target_sources(healing_simulation PRIVATE
     ../leader_follower/sim_node.cpp ${PROJECT_SOURCE_DIR}/host/src/adapters/typed_view.cpp)
   target_include_directories(healing_simulation PRIVATE ${PROJECT_SOURCE_DIR}/host/src)
-  kvhost_optimize(healing_simulation RELEASE -O2 DEV -O1)
+  # At -O2, GCC 12 crashes on the precompiled headers that the tests share.
+  kvhost_optimize(healing_simulation RELEASE -O1 DEV -O1)
 endif()
