@@ -137,11 +137,14 @@ const SentinelMember* SentinelCluster::master() const {
 std::vector<SentinelMember> SentinelCluster::replicas() const {
   std::vector<SentinelMember> found = members;
   std::erase_if(found, [this](const SentinelMember& member) {
-    if (member.is_self && !is_replica) return true;
-    return member.forwards || (last_leader && member.id == last_leader->id);
+    if (last_leader && member.id == last_leader->id) return true;
+    if (!member.forwards) return member.is_self && !is_replica;
+    return !lists_every_follower || (member.is_self && (leads || is_expelled));
   });
   for (SentinelMember& member : found) {
-    member.is_up = member.is_self ? follows_master() : member.is_up && member.serves_reads;
+    // A member before 0.6.0 does not report its readiness, and serves reads only by forwarding.
+    member.is_up = member.is_self ? follows_master()
+                                  : member.is_up && (member.forwards || member.serves_reads);
   }
   return found;
 }
@@ -211,6 +214,7 @@ SentinelCluster SentinelView::read() const {
   if (cluster.name.empty()) cluster.name = "kvhost";
   cluster.forwards = !is_at(config, "/replication/options/forward", false);
   cluster.has_sentinel_port = own_transport(status, "sentinel", uses_tls_) != nullptr;
+  cluster.lists_every_follower = kind_ == PortKind::kData;
   read_role(status, cluster);
 
   const bool is_voter = text_at(status, "/replication/role") != "learner";

@@ -61,11 +61,14 @@ struct SentinelCluster {
   bool is_isolated = false;
   bool serves_reads = true;
   bool has_sentinel_port = false;
+  // Clients of the data port may insist on a replica, and a follower that forwards can serve them.
+  bool lists_every_follower = false;
   // A client that has connected before this time may have taken this node for the master.
   uint64_t named_until_ns = 0;
 
   const SentinelMember* master() const;
-  // The followers whose ROLE says "slave". One that cannot serve reads is down.
+  // The followers whose ROLE says "slave", and with `lists_every_follower` the others too. One that
+  // cannot serve reads is down.
   std::vector<SentinelMember> replicas() const;
   bool follows_master() const { return serves_reads && master() != nullptr; }
   // False if other members may have a leader that this one cannot learn of.

@@ -1,4 +1,5 @@
 // As writer.py, through ioredis, or through node-redis if the prefix begins with "node".
+// With REPLICA_POOL, node-redis reads from a replica before each write.
 /* eslint-env node */
 "use strict";
 const fs = require("node:fs");
@@ -10,7 +11,7 @@ const sentinels = members.map((one) => ({ host: one.split(":")[0], port: Number(
 async function connect() {
   if (prefix.startsWith("node")) {
     const client = require("redis").createSentinel({
-      name, sentinelRootNodes: sentinels,
+      name, sentinelRootNodes: sentinels, replicaPoolSize: Number(process.env.REPLICA_POOL ?? 0),
       sentinelClientOptions: { socket: { socketTimeout: 2000 }, pingInterval: 500 },
     });
     return client.on("error", () => {}).connect();
@@ -27,6 +28,7 @@ async function connect() {
 connect().then(async (client) => {
   for (let number = 0; ; number += 1) {
     try {
+      if (process.env.REPLICA_POOL) await client.get("any");
       await client.set(`${prefix}${number}`, "v");
       console.log("written", number, Date.now() / 1000);
     } catch (error) {

@@ -27,17 +27,25 @@ class LeaderFollower(SecureFieldTest):
         self.make_leader(self.start(nodes)[0], nodes)
         return nodes
 
-    def test_only_a_member_whose_role_says_so_is_a_replica_and_it_serves_reads(self):
-        leader, _, replica = nodes = self.members(3)
+    def test_a_sentinel_port_lists_only_the_members_whose_role_says_replica(self):
+        _, _, replica = nodes = [with_sentinel_port(node) for node in self.members(3)]
+        replica.config |= NO_FORWARDING
+        for sentinel in map(self.connect, self.lead(nodes)):
+            wait_until(lambda: hosts(sentinel, "REPLICAS") == [replica.host], "it lists that one")
+            self.assertEqual(as_map(sentinel("SENTINEL", "MASTER", "field"))["num-slaves"], "1")
+
+    def test_a_data_port_lists_every_follower_and_a_replica_serves_reads(self):
+        leader, follower, replica = nodes = self.members(3)
         replica.config |= NO_FORWARDING
         leader.config["transport"][2]["options.advertise"] = "db1.example:7000"
         self.lead(nodes)
         clients = [self.keep(Redis(node.host)) for node in nodes]
         for client in clients:
             wait_until(lambda: client(*ASK) == ["db1.example", "7000"]
-                       and hosts(client, "REPLICAS") == [replica.host], "it lists the replica")
+                       and hosts(client, "REPLICAS") == [follower.host, replica.host],
+                       "it lists both followers")
             master = as_map(client("SENTINEL", "MASTER", "field"))
-            self.assertEqual((master["flags"], master["num-slaves"]), ("master", "1"))
+            self.assertEqual((master["flags"], master["num-slaves"]), ("master", "2"))
         self.assertEqual([client("ROLE")[0] for client in clients], ["master", "master", "slave"])
         wait_until(lambda: clients[2]("ROLE")[1:4] == ["db1.example", 7000, "connected"],
                    "the replica is ready")

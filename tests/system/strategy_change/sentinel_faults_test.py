@@ -3,7 +3,7 @@ import sys
 import time
 
 from secure import RESP, SecureFieldTest
-from sentinels import SENTINEL, Writers, with_sentinel_port
+from sentinels import SENTINEL, Writers, commands, with_sentinel_port
 
 # An operator needs longer for a promotion than clients wait before they slow their retries down.
 PROMOTION_DELAY_S = 8
@@ -12,12 +12,13 @@ PROMOTION_DELAY_S = 8
 class Faults:
     port = RESP
 
-    def check(self, event, cause, config=None):
+    def check(self, event, cause, config=None, clients=None):
         nodes = self.members(3, config)
         if self.port == SENTINEL:
             nodes = [with_sentinel_port(node) for node in nodes]
         self.make_leader(self.start(nodes)[0], nodes)
-        writers = Writers(self, "field", [f"{node.host}:{self.port}" for node in nodes])
+        writers = Writers(self, "field", [f"{node.host}:{self.port}" for node in nodes],
+                          clients)
         began = time.time()
         cause(nodes)
         pauses = writers.await_writes(event, began)
@@ -47,7 +48,7 @@ class Faults:
 
     def test_a_demoted_leader_that_does_not_forward(self):
         self.check("demoted", lambda nodes: self.make_leader(nodes[1], nodes),
-                   {"replication.options.forward": False})
+                   {"replication.options.forward": False}, commands())
 
 
 class RaftDataPort(Faults, SecureFieldTest):

@@ -49,6 +49,12 @@ class Failovers:
         writers.await_writes("the leader's death", began)
         self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
 
+    def test_a_client_that_insists_on_replicas_reads(self):
+        nodes = self.cluster(3)
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes], ["node-redis"],
+                          REPLICA_POOL="1")
+        self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
+
     def test_clients_leave_a_removed_leader(self):
         removed, heir, _ = nodes = self.cluster(3)
         self.make_leader(removed, nodes)

@@ -35,6 +35,9 @@ def with_sentinel_port(node):
 
 class Writers:
     def __init__(self, test, name, addresses, clients=None, **environment):
+        """By default, Predis runs only on sentinel ports, which list no follower that forwards."""
+        if clients is None and not addresses[0].endswith(f":{SENTINEL}"):
+            clients = commands().keys() - {"predis"}
         self.programs = {
             client: Program(test, *command, name, f"{client}/", *addresses,
                             NODE_PATH=node_modules(), **environment)
