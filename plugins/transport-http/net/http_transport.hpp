@@ -55,7 +55,7 @@ class HttpTransport final : public NetTransport {
           .doc("the host names that clients may use, without a port, such as [\"localhost\", "
                "\"127.0.0.1\", \"[::1]\"]; a request with any other Host header gets a 403 "
                "response. An empty list allows any host"),
-      kvhost::boolean("allow_embedding", false)
+      kvhost::boolean("allow_embedding", true)
           .doc("whether web pages of other origins may embed values, for example as images"),
       kvhost::boolean("forwarded_for", false)
           .doc(

@@ -33,7 +33,7 @@ struct Limits {
   uint64_t max_batch_bytes = 0;
   // Without a port, as in a URL. Empty: any.
   std::vector<std::string> allowed_hosts;
-  bool allows_embedding = false;
+  bool allows_embedding = true;
   bool requires_login = false;
   bool uses_tls = false;
   bool takes_forwarded_for = false;

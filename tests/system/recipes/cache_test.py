@@ -153,8 +153,8 @@ class Embedding(FieldTest):
         browser.open("http://%s:%d/" % server.server_address)
         return browser
 
-    def test_only_the_own_origin_can_embed_a_value(self):
-        url = self.start_node()
+    def test_the_option_lets_only_the_own_origin_embed_a_value(self):
+        url = self.start_node(allow_embedding=False)
         browser = self.open_foreign_page()
         self.assertFalse(browser.evaluate(self.LOAD, "img", f"{url}/v1/raw/image"))
         self.assertFalse(browser.evaluate(self.LOAD, "script", f"{url}/v1/raw/script"))
@@ -166,8 +166,8 @@ class Embedding(FieldTest):
         browser.open(f"{url}/v1/console/")
         self.assertTrue(browser.evaluate(self.LOAD, "img", f"{url}/v1/raw/image"))
 
-    def test_the_option_allows_images(self):
-        url = self.start_node(allow_embedding=True)
+    def test_by_default_any_page_can_show_an_image(self):
+        url = self.start_node()
         browser = self.open_foreign_page()
         self.assertTrue(browser.evaluate(self.LOAD, "img", f"{url}/v1/raw/image"))
         self.assertFalse(browser.evaluate(self.LOAD, "script", f"{url}/v1/raw/script"))
