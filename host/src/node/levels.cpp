@@ -24,9 +24,8 @@ void put_in_force(Members& members, uint64_t level, const std::string& owner, Co
 
 NodeLevels configured_levels() {
   NodeLevels levels;
-  const char* const test =
-      KVHOST_CHECKS_INVARIANTS != 0 ? ::secure_getenv("KVHOST_TEST_FEATURE") : nullptr;
-  if (test == nullptr) return levels;
+  const char* const test = ::secure_getenv("KVHOST_TEST_FEATURE");
+  if (KVHOST_CHECKS_INVARIANTS == 0 || test == nullptr) return levels;
   ++levels.supported;
   if (std::string_view(test) == "on") levels.wanted = levels.supported;
   return levels;
