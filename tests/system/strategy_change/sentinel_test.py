@@ -149,14 +149,15 @@ class RaftSentinels(SecureFieldTest):
         self.make_leader(leader, nodes)
         listener = self.keep(Redis(leader.host))
         wait_until(lambda: [as_map(one)["flags"] for one in
-                            listener("SENTINEL", "SENTINELS", "field")] == ["sentinel"] * 2,
+                            listener("SENTINEL", "REPLICAS", "field")] == ["slave"] * 2,
                    "both followers are up")
         listener("PSUBSCRIBE", "[-+]sdown")
         for event, channel in (follower.kill, "+sdown"), (follower.start, "-sdown"):
             event()
-            message = listener.reply()
-            self.assertEqual(message[2], channel)
-            self.assertIn(f" {follower.host} {RESP} @ field ", message[3])
+            for role in "slave", "sentinel":
+                message = listener.reply()
+                self.assertEqual(message[2], channel)
+                self.assertRegex(message[3], f"^{role} .* {follower.host} {RESP} @ field ")
 
     def test_a_standalone_node_on_a_wildcard_address(self):
         node = self.node()
