@@ -58,8 +58,12 @@ func alternateFamilies(found []net.IPAddr) (all []net.IPAddr) {
 }
 
 // raceDials begins the next attempt when the last has failed or has been silent for nextAddressDelay.
-// If all fail, it returns a refusal, or else the first error. untried must not be empty.
+// If all fail, it returns a refusal, or else the first error.
 func raceDials(untried []net.IPAddr, dial func(net.IPAddr) (net.Conn, error)) (net.Conn, error) {
+	// If only /etc/hosts is consulted, Go 1.19 resolves an unknown name to no address and no error.
+	if len(untried) == 0 {
+		return nil, errors.New("the name has no address")
+	}
 	type outcome struct {
 		conn net.Conn
 		err  error

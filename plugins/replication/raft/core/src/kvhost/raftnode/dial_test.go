@@ -56,3 +56,9 @@ func TestTheFamiliesTakeTurns(t *testing.T) {
 		t.Fatalf("got %v", got)
 	}
 }
+
+func TestANameWithoutAddressesFailsTheDial(t *testing.T) {
+	if conn, err := raceDials(nil, nil); conn != nil || err == nil {
+		t.Fatalf("got %v, %v", conn, err)
+	}
+}
