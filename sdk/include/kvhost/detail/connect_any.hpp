@@ -59,7 +59,8 @@ class ConnectAttempts {
       sockets_.clear();
       return {};
     }
-    const auto ended = std::ranges::find_if(polled, [](pollfd one) { return one.revents != 0; });
+    const auto ended =
+        std::find_if(polled.begin(), polled.end(), [](pollfd one) { return one.revents != 0; });
     if (ended == polled.end()) return {};
     const auto at = sockets_.begin() + (ended - polled.begin());
     ScopedFd socket = std::move(*at);
