@@ -362,7 +362,7 @@ Status KeyFlight::move_to_thread(const ScriptOutcome& outcome) {
   const bool was_brief = stage_ == ScriptStage::kBrief;
   if (outcome.kind == ScriptOutcome::Kind::kNeedsListing ||
       (was_brief && outcome.kind == ScriptOutcome::Kind::kNeedsNextStage)) {
-    if (was_brief) large_turn_.release();
+    if (was_brief) large_turn_.leave_stage();
     stage_ = ScriptStage::kLong;
   } else if (stage_ == ScriptStage::kLoop) {
     stage_ = ScriptStage::kBrief;

@@ -38,6 +38,8 @@ class LargeScriptTurn {
   bool is_held() const { return queue_ != nullptr; }
 
   // The flight's commands have `request_bytes`, which count against the budget while it waits.
+  // They also count during a brief run, after which the flight may wait again. Otherwise the
+  // connection would lose its place in the budget's line, and each run would admit another request.
   kvhost::Task acquire(ScriptStage stage, uint64_t request_bytes, uint64_t timeout_ns) {
     KVHOST_INVARIANT(!is_held(), "a large script would wait for its own turn");
     Session& session = flight_.session();
@@ -47,6 +49,7 @@ class LargeScriptTurn {
     const uint64_t queued_ns = steady_ns();
     const bool is_free = queue.turns.acquire(kQueueKey, flight_, session.loop().mailbox);
     session.set_waiting_input(request_bytes);
+    is_counted_ = true;
     co_await flight_.wait_if(!is_free);
     queue_ = &queue;
     // The time behind other scripts counts only as far as they have waited for memory.
@@ -56,7 +59,7 @@ class LargeScriptTurn {
     if (held_ns < deadline_ns) {
       co_await flight_.wait_if(session.wait_for_memory(flight_, deadline_ns));
     }
-    session.set_waiting_input(0);
+    if (stage == ScriptStage::kLong) stop_counting();
     const uint64_t now_ns = steady_ns();
     all_waits_ns += now_ns - held_ns;
     if (now_ns < deadline_ns) co_return {};
@@ -64,14 +67,24 @@ class LargeScriptTurn {
                      "the script wrote nothing, because its deadline passed while it waited for "
                      "memory held by other large scripts or by unread replies");
   }
-  void release() {
+  // Gives up the turn of this stage, for a script that continues in the next one.
+  void leave_stage() {
     if (is_held()) std::exchange(queue_, nullptr)->turns.release(kQueueKey);
+  }
+  void release() {
+    stop_counting();
+    leave_stage();
   }
 
  private:
   static constexpr uint64_t kQueueKey = 0;
 
+  void stop_counting() noexcept {
+    if (std::exchange(is_counted_, false)) flight_.session().set_waiting_input(0);
+  }
+
   Flight& flight_;
+  bool is_counted_ = false;
   LargeScriptQueue* queue_ = nullptr;  // whose turn it holds
 };
 
