@@ -300,6 +300,22 @@ TEST_CASE("cold writes: a held write is not executed after its deadline") {
   CHECK(cold.node.get(ColdNode::key(5)) == "2");
 }
 
+TEST_CASE("cold writes: a write whose deadline passes in the queue does not read the disk") {
+  ColdNode cold;
+  const LaneSettings prefetch = ExecutorSettings().prefetch;
+  const int threads = static_cast<int>(prefetch.threads + prefetch.waiting_threads);
+  for (int i = 0; i < threads; ++i) cold.increment(cold.client(), ColdNode::key(3 * i));
+  REQUIRE(cold.disk.has_stalled(threads));
+  const std::string key = ColdNode::key(3 * threads);
+  Call hurried = cold.client();
+  hurried.deadline_ns = monotonic_ns() + 200'000'000;
+  CHECK_FALSE(cold.node.finished(cold.increment(hurried, key)).status.is_ok());
+  const AnswerPtr next = cold.put(cold.client(), key);
+  cold.disk.set_stalled(false);
+  CHECK(cold.node.finished(next).status.is_ok());
+  CHECK(cold.node.engine->prefetches == static_cast<uint64_t>(threads));
+}
+
 TEST_CASE("cold writes: the end of writes waits for those that are held") {
   ColdNode cold;
   const AnswerPtr slow = cold.increment(cold.client(), ColdNode::key(5));

@@ -24,6 +24,7 @@ class EngineProxy final : public engine::Engine {
   std::atomic<bool> hold_answers{false};
   bool has_retention = false;
   std::atomic<uint64_t> probes{0};
+  std::atomic<uint64_t> prefetches{0};
   // Writes may be carried out at once.
   std::atomic<bool> writes_at_once{false};
   // The next write is refused so, without being carried out.
@@ -93,7 +94,7 @@ class EngineProxy final : public engine::Engine {
     done(std::move(result));
   }
   engine::Prefetched prefetch(const engine::WriteBatch& batch, bool memory_only) override {
-    if (memory_only) ++probes;
+    ++(memory_only ? probes : prefetches);
     return real_->prefetch(batch, memory_only);
   }
   uint64_t tracked_from(uint32_t space) override { return real_->tracked_from(space); }
