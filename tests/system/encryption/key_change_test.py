@@ -113,7 +113,13 @@ class Standalone(ChangeFieldTest):
         nodes[0].config["service"] = [
             {"plugin": "changelog", "options.directory": str(self.folder / "changes")}]
         self.start([with_keys(node, key) for key in [Key()] for node in nodes])
-        findings = json.loads(nodes[0].kvctl("--output", "json", "doctor").stdout)["findings"]
+
+        # The members of a new cluster reconnect once, and doctor reports each missing link.
+        def healthy_report():
+            report = json.loads(nodes[0].kvctl("--output", "json", "doctor", check=False).stdout)
+            return report["healthy"] and report
+
+        findings = wait_until(healthy_report, "doctor passes")["findings"]
         warnings = " ".join(one["found"] for one in findings if one["warning"])
         self.assertIn("the changelog is not encrypted", warnings)
         self.assertIn("the audit log is not encrypted", warnings)
