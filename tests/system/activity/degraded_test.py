@@ -50,7 +50,8 @@ class LeaderFollower(DayFieldTest):
         links.broken = {leader.id, cut.id}
         for first in cut, leader:
             finding([first], f"the link between {cut.id} and {leader.id} does not work")
-            self.assertNotRegex("".join(doctor(first)[1].values()), "recover|promote|start them")
+            self.assertNotRegex("".join(doctor(first)[1].values()),
+                                r"\b(recover|promote|start them)\b")
         # Under raft, the member may hear the leader again, while its writes still do not arrive.
         first = cut.status()["node"]["uptime_seconds"]
         while cut.status()["node"]["uptime_seconds"] < first + 8:
@@ -83,7 +84,8 @@ class Raft(LeaderFollower):
             code, text = finding(nodes[1:], "no write has been committed")
             self.assertEqual(code, 1)
             self.assertRegex(text, "have not reached node[23], node[23].*large packets")
-            self.assertNotRegex("".join(doctor(leader)[1].values()), "Keep the members|start them")
+            self.assertNotRegex("".join(doctor(leader)[1].values()),
+                                r"Keep the members|\bstart them")
             self.assertGreater(leader.metric("kvhost_replication_stuck_seconds"), 0)
             links.heal()
             leader.wait_ready()

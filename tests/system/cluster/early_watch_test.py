@@ -1,5 +1,6 @@
 """An application may open its watch before the cluster has its first leader."""
 import http.client
+import signal
 
 from nodes import PATIENCE_S, FieldTest, wait_until
 
@@ -18,8 +19,14 @@ class Raft(FieldTest):
 
     def test_the_watch_gets_the_first_write(self):
         first, *others = self.members(3)
+        # The watch waits only a few seconds, and a start can take longer on a busy machine.
+        for node in others:
+            wait_until(node.start().status, "the node runs")
+            node.pause()
         events = self.watch(first)
-        self.start(others)[0].put("early-key")
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+        others[0].wait_ready().put("early-key")
         self.assertTrue(any(b"early-key" in line for line in events))
 
     def test_the_watch_ends_if_the_cluster_does_not_form(self):
