@@ -19,10 +19,12 @@ async function connect() {
   const Redis = require("ioredis");
   const password = process.env.SECRET;
   const tls = process.env.CA && { ca: fs.readFileSync(process.env.CA) };
-  return new Redis({
+  const client = new Redis({
     sentinels, name, password, tls, sentinelPassword: password, sentinelTLS: tls,
     enableTLSForSentinelMode: Boolean(tls), failoverDetector: true, sentinelCommandTimeout: 1000,
-  }).on("error", () => {});
+  });
+  // The handlers are those of the guide for applications.
+  return client.on("error", () => {}).on("end", () => client.connect().catch(() => {}));
 }
 
 connect().then(async (client) => {
