@@ -54,6 +54,7 @@ class ManyThreads(FieldTest):
         self.check_peak(node)
 
 
+@unittest.skipIf(SANITIZED, "UBSan needs free descriptors to check the type of an object")
 class Descriptors(FieldTest):
     def test_more_threads_than_descriptors_name_both_remedies(self):
         node = self.node({"node.io_threads": 256})
