@@ -51,7 +51,7 @@ class LeaderFollower(DayFieldTest):
         for first in cut, leader:
             finding([first], f"the link between {cut.id} and {leader.id} does not work")
             self.assertNotRegex("".join(doctor(first)[1].values()),
-                                r"\b(recover|promote|start them)\b")
+                                r"(?<!needs to be )recover|promote|\bstart them")
         # Under raft, the member may hear the leader again, while its writes still do not arrive.
         first = cut.status()["node"]["uptime_seconds"]
         while cut.status()["node"]["uptime_seconds"] < first + 8:
