@@ -190,6 +190,8 @@ TEST_CASE("client: its end completes what is pending") {
   {
     auto client = client::Client::connect(options_for({server.endpoint()}));
     client->async_get("k", {}, [&](const auto& entry) { status = entry.status(); });
+    // The server cannot stop if the request reaches its store after complete_all().
+    REQUIRE(eventually([&] { return server.store.pending() == 1; }));
   }
   CHECK(status.code() == StatusCode::CONNECTION_FAILED);
   server.store.complete_all();
