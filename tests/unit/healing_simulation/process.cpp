@@ -47,12 +47,13 @@ void Process::end(Ending how) {
 }
 
 bool Process::stop() {
-  strategy_.after(10 * kMillisecond, [this, &world = world_, &machine = machine_] {
+  const bool lacked_space = machine_.lacks_space();
+  strategy_.after(10 * kMillisecond, [this, &world = world_, &machine = machine_, lacked_space] {
     const host::RejoinEnd end = monitor_->end();
     world.end(machine, Ending::kStop);
     if (end.restarts) return world.start(machine);
     machine.exit = end.failure;
-    world.record.exited(machine);
+    world.record.exited(machine, lacked_space);
   });
   return true;
 }

@@ -271,10 +271,10 @@ void Record::check_member(Machine& machine) {
 
 // ---- rule 6
 
-void Record::exited(Machine& machine) {
+void Record::exited(Machine& machine, bool lacked_space) {
   world_.time.narrate(machine.name() + " exits: " + machine.exit.message());
   count("a member exits");
-  if (!machine.has("damaged") && !machine.lacks_space() && !machine.has("SEED")) {
+  if (!machine.has("damaged") && !lacked_space && !machine.has("SEED")) {
     broken(6, machine.name() + " exits for a cause that would pass by itself");
   }
 }

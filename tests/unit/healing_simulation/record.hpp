@@ -38,7 +38,8 @@ class Record {
   void commanded(Machine& leader, std::string_view command, std::string_view node);
   void copy_began(Machine& receiver, const State& copy);
   void installs(Machine& receiver, Machine& sender, const State& copy);
-  void exited(Machine& machine);
+  // `lacked_space` is the state of the disk when the process decided to exit.
+  void exited(Machine& machine, bool lacked_space);
   // A guarantee has failed, which only a rollback without a witness excuses.
   void lost(const std::string& what);
 

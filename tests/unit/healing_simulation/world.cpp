@@ -46,7 +46,7 @@ void World::start(Machine& machine) {
     record.count("a member lacks its key");
     machine.exit = {};
   }
-  if (!machine.exit) record.exited(machine);
+  if (!machine.exit) record.exited(machine, machine.lacks_space());
 }
 
 Status World::run_main(Machine& machine) {
