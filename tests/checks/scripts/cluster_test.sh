@@ -53,6 +53,10 @@ write_script "$work/build/bin/kvhost" 'echo ready'
 rmdir "$work/cluster/node"{2,3}/data
 succeeds cluster leader-follower
 
+# A file system that cannot lock a directory does not prevent a start.
+write_script "$work/mocks/flock" 'exit 65'
+succeeds cluster leader-follower
+
 touch "$work/cluster/layout.json"
 fails cluster raft
 prints 'was made by "scripts/cluster --shards M"'
