@@ -65,6 +65,11 @@ CASES = {
 
 
 class Rules(FieldTest):
+    def check_rules(self, rules, tests):
+        path = self.folder / "tests.yml"
+        path.write_text(json.dumps({"rule_files": [str(rules)], "tests": tests}))
+        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+
     def test_each_alert_fires_only_for_its_fault_and_has_a_runbook_entry(self):
         alerts = re.findall(r"- alert: (\w+)", RULES.read_text())
         self.assertEqual(alerts, ["Kvhost" + name for name in CASES])
@@ -74,17 +79,19 @@ class Rules(FieldTest):
         def selector(name):
             prefix = "" if name == "up" else "kvhost_"
             return prefix + name + ("," if "{" in name else "{") + 'job="kvhost",instance="a"}'
-        tests = [{
-            "interval": "1m",
-            "input_series": [{"series": selector(name), "values": values[fires] + "x70"}
-                             for name, *values in series],
-            "promql_expr_test": [{
-                "expr": f'count(ALERTS{{alertname="Kvhost{alert}",alertstate="firing"}})',
-                "eval_time": "70m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}],
-        } for alert, series in CASES.items() for fires in (0, 1)]
-        path = self.folder / "tests.yml"
-        path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
-        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+        # promtool evaluates every rule for every case, so each alert gets a file of its own.
+        header, *rules = re.split(r"(?m)^(?= +- alert: )", RULES.read_text())
+        for (alert, series), rule in zip(CASES.items(), rules, strict=True):
+            path = self.folder / f"{alert}.yml"
+            path.write_text(header + rule)
+            self.check_rules(path, [{
+                "interval": "1m",
+                "input_series": [{"series": selector(name), "values": values[fires] + "x70"}
+                                 for name, *values in series],
+                "promql_expr_test": [{
+                    "expr": f'count(ALERTS{{alertname="Kvhost{alert}",alertstate="firing"}})',
+                    "eval_time": "70m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}],
+            } for fires in (0, 1)])
 
     def test_the_backups_of_one_shard_do_not_silence_the_alerts_of_another(self):
         members = {"a": ("shard1", 0), "b": ("shard1", -200000), "c": ("shard2", -200000)}
@@ -100,9 +107,7 @@ class Rules(FieldTest):
                 "expr": f'count by (shard) (ALERTS{{alertname="Kvhost{alert}"}})',
                 "eval_time": "70m", "exp_samples": [{"labels": '{shard="shard2"}', "value": 1}]}],
         } for alert in ("BackupOld", "BackupUploadOld")]
-        path = self.folder / "tests.yml"
-        path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
-        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+        self.check_rules(RULES, tests)
 
 
 class Prometheus:
