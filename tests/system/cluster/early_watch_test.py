@@ -17,8 +17,9 @@ class Raft(FieldTest):
         self.assertEqual(events.status, 200)
         return events
 
-    def test_the_watch_gets_the_first_write(self):
-        first, *others = self.members(3)
+    def watch_a_new_cluster(self):
+        """Returns the line of the first write, or the line that ends the watch."""
+        first, *others = nodes = self.members(3)
         # The watch waits only a few seconds, and a start can take longer on a busy machine.
         for node in others:
             wait_until(node.start().status, "the node runs")
@@ -27,7 +28,18 @@ class Raft(FieldTest):
         for node in others:
             node.process.send_signal(signal.SIGCONT)
         others[0].wait_ready().put("early-key")
-        self.assertTrue(any(b"early-key" in line for line in events))
+        line = next((line for line in events if b"early-key" in line or b"no-quorum" in line), b"")
+        for node in nodes:
+            node.kill()
+        return line
+
+    def test_the_watch_gets_the_first_write(self):
+        # A cluster that forms after the watch has given up shows nothing, so another one is tried.
+        for _ in range(5):
+            line = self.watch_a_new_cluster()
+            if b"no-quorum" not in line:
+                break
+        self.assertIn(b"early-key", line)
 
     def test_the_watch_ends_if_the_cluster_does_not_form(self):
         self.assertIn(b"no-quorum", self.watch(self.members(3)[0]).read())
