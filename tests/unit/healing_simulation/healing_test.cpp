@@ -1,5 +1,5 @@
-// The rules of healing under random, overlapping faults. docs/maintaining/TESTING.md explains the
-// variables KVHOST_SIMULATION_….
+// The rules of healing under random, overlapping faults. docs/TESTING.md explains the variables
+// KVHOST_SIMULATION_….
 #include <boost/describe/enumerators.hpp>
 #include <boost/mp11/algorithm.hpp>
 #include <catch2/catch.hpp>
