@@ -2,6 +2,7 @@
 #include "engine/engine_impl.hpp"
 #include "engine/iterator_source.hpp"
 #include "engine/key_sampler.hpp"
+#include "engine/memory_guard.hpp"
 #include "engine/size_sampler.hpp"
 #include "engine/usage_tally.hpp"
 
